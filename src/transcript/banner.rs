@@ -80,6 +80,9 @@ pub(super) fn trim(text: &mut String, start: usize, head: &[String], has_started
 /// messages on standard error. The first line of the head that the tool has also printed marks the beginning of the
 /// saved banner. The result is the head above that line, followed by the printed banner from that line on. If there is
 /// no such line, the result is only the shell commands with which the head begins.
+///
+/// For example, the head has the lines `$ console` and `Connected`, and the tool has printed `Connecting`, `Connected`
+/// and `E2E enabled`. The result is `$ console`, `Connected` and `E2E enabled`.
 fn expected(head: &[impl AsRef<str>], printed: &str) -> String {
     let lines: Vec<&str> = printed.split_inclusive('\n').collect();
     // Iterate in reverse, so that the first of several equal lines wins.

@@ -1,8 +1,8 @@
-//! The errors, differences, warnings and hints that `check` reports about a file. The messages, the summary and the
-//! JUnit report all render these values.
+//! The errors, differences, warnings and explanations that `check` reports about a file. The messages, the summary and
+//! the JUnit report all render these values.
 //!
-//! A *page* is a Markdown file that shows sessions, and a *step* is a line of it that has an effect, such as a command.
-//! A *directive* is an instruction for the test, which begins with `#!`.
+//! The messages use the [terms](crate::transcript#terms) *page* for a Markdown file, and *step* for a line of input or
+//! a `#!` directive.
 
 use std::fmt::Display;
 

@@ -2,7 +2,7 @@
 //!
 //! What a tool prints is first collected as the *pending* output. When the next line of the file is recorded, the
 //! pending output is *closed*: it becomes an [`Entry`], together with the text that the file expects there. The entries
-//! are compared later.
+//! are compared later. The [example](crate::transcript#an-example) lists the entries of a file.
 
 use std::cell::{RefCell, RefMut};
 use std::mem;
@@ -39,8 +39,8 @@ pub(crate) struct Log {
     pub(super) commands: Vec<Command>,
     /// The pending output, which was printed since the last entry.
     printed: String,
-    /// The advice since the last entry. The advice is not output, because only a human at a terminal would have seen
-    /// it.
+    /// The tools' hints since the last entry. They are not output, because only a human at a terminal would have seen
+    /// them.
     pub(super) hints: Vec<String>,
     /// The lines of a Markdown page's `#! run`, in a block or hidden, that have answered a prompt. They may be
     /// passwords, and are masked in messages.
@@ -93,7 +93,7 @@ pub(crate) struct Output {
     /// The line number of the first expected line.
     pub(super) number: usize,
     pub(super) printed: String,
-    /// The advice that a human at a terminal would have seen, and that a copied session therefore may have.
+    /// The hints that a human at a terminal would have seen, and that a copied session therefore may have.
     pub(super) hints: Vec<String>,
     /// The index of the command that printed it. `None` for a banner.
     pub(super) command: Option<usize>,
@@ -238,7 +238,8 @@ impl Journal {
         }
         let tracer = self.log().origins.tracer();
         let directed = stage.direct(text);
-        // The empty result names no origin, so any file that the directive has written counts as random.
+        // A command's result tells the tracer whether the files that the command has written are the same in every run.
+        // A directive has no result, so pass an empty one, with which its files count as random.
         tracer.trace(&CommandResult::default());
         match directed {
             Ok(shown) => self.print(&shown),

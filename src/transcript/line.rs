@@ -1,7 +1,7 @@
 //! Classifies the lines of a transcript, and splits them into a prompt and what was typed there.
 //!
-//! A *page* is a Markdown file that shows sessions. A *page's script* has commands and answers without their prompts.
-//! It is a block below `#! run`, or the single line of `#! run COMMAND`. The *console* is `cloudhsm_mgmt_util`.
+//! Some kinds of line occur only in a Markdown [page](crate::transcript#terms), where `#! run` gives commands and
+//! answers without their prompts. The *console* is `cloudhsm_mgmt_util`.
 
 use crate::cli;
 use crate::cmu::{self, Caution, OnRefusal};
@@ -51,10 +51,10 @@ pub(crate) enum LineKind {
     Answer,
     /// A prompt whose answer a page leaves to its reader.
     Unanswered,
-    /// A line of a page's script that is no command, and so is taken for the answer to a prompt.
+    /// A line of `#! run` that is no command, and so is taken for the answer to a prompt.
     Input,
-    /// A line of a page's script that is no command, and is unlikely to be an answer, because it has several words and
-    /// follows no command of that script.
+    /// A line of `#! run` that is no command, and is unlikely to be an answer, because it has several words and follows
+    /// no command of `#! run`.
     Unrecognized,
     /// A command for a shell, which never runs.
     Shell,
@@ -88,7 +88,7 @@ impl LineKind {
         matches!(self, Self::Command(_) | Self::Continuation | Self::Answer) || self.is_run_input()
     }
 
-    /// Returns whether this is a line of a page's script that is no command, and so may be a password.
+    /// Returns whether this is a line of `#! run` that is no command, and so may be a password.
     pub(super) fn is_run_input(self) -> bool {
         matches!(self, Self::Input | Self::Unrecognized)
     }
@@ -103,8 +103,7 @@ impl LineKind {
         matches!(self, Self::Comment | Self::Directive)
     }
 
-    /// Returns whether the line is blank, a comment or a directive. Only these lines can *lead* a session, that is,
-    /// stand above its start.
+    /// Returns whether the line may stand above the start of a session, or between a command and its continuation.
     pub(super) fn is_blank_comment_or_directive(self) -> bool {
         self == Self::Blank || self.is_comment_or_directive()
     }

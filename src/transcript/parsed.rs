@@ -1,5 +1,5 @@
-//! What is known of a transcript or a Markdown page before it runs. Each line is a [`ParsedLine`], even a line of output, and
-//! the lines are divided into [`Turn`]s.
+//! What is known of a transcript or a Markdown page before it runs. Each line becomes a [`ParsedLine`], and the lines
+//! are divided into [`Turn`]s. See the [example](crate::transcript#an-example).
 
 use protocol::Secret;
 
@@ -50,7 +50,7 @@ pub(crate) enum Source {
 pub(crate) struct Turn {
     /// The index just past the turn's last line.
     pub(super) end: usize,
-    /// The session's tool, and whether the file has chosen the original cluster or its clone.
+    /// The session's tool, and its cluster if `#! tool` names one: the original or the clone.
     pub(super) target: (Tool, Option<Site>),
     /// Whether all sessions end before this turn, as they do at `#! tool`.
     pub(super) ends_sessions: bool,
@@ -87,7 +87,8 @@ impl ParsedLine {
         parsed_lines
     }
 
-    /// Classifies the lines of a tool's script, which has neither prompts nor output. A continued command is one step.
+    /// Classifies the lines of a tool's script, which has neither prompts nor output. A continued command is joined
+    /// into one line.
     pub(super) fn of_script(tool: Tool, script: &str) -> Vec<Self> {
         let parse = |line: &str| match LineKind::of(line) {
             kind @ (LineKind::Blank | LineKind::Directive) => Self::new(kind, line),

@@ -1,8 +1,7 @@
 //! A *runbook* is a transcript or a Markdown page as `check` has read it. The file is read only once.
 //! [`Runbook::prepare`] then validates the runbook for a cluster, and [`Prepared::replay`] plays it.
 //!
-//! Each line of the file is a [`ParsedLine`], and a [`Turn`] is a run of lines that one session reads. A page may have
-//! *placeholders*, such as `<password>`, which get their values before the page is played.
+//! A page may have *placeholders*, such as `<password>`, which get their values before the page is played.
 
 use super::compare::evaluation::OnWarning;
 use super::compare::stop::StopRule;
@@ -246,7 +245,7 @@ impl Prepared<'_> {
         };
 
         // A caption is a line above a block's first prompt, and counts as output of the block above. A caption that was
-        // not printed may really be a shell command, so give a hint.
+        // not printed may really be a shell command, so report that possibility.
         let mut removed = removed_lines(1, &bare.changes).into_iter().map(|(number, _)| number);
         if let Some(number) = removed.find(|number| captions.binary_search(number).is_ok()) {
             bare.findings.push(FindingKind::MayBeShell("output of the block above").at(number));

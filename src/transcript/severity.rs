@@ -26,8 +26,11 @@ pub(crate) enum Severity {
 }
 
 impl Finding {
-    /// Returns whether this finding fails the file under `--strict`. All warnings do, and so do the two caveats whose
+    /// Returns whether this finding fails the file under `--strict`. Warnings do, and so do the two caveats whose
     /// messages begin with `warning:`.
+    ///
+    /// `NoTest` and `Unreadable` fail nothing, although this returns `true` for them. They say why a file was skipped,
+    /// and `--strict` does not apply to a skipped file.
     pub(crate) fn is_warning(&self) -> bool {
         self.kind.severity() == Severity::Warning
             || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))

@@ -1,5 +1,6 @@
 //! Compares each command's output with what the file shows, and decides whether a command's failure was expected. The
-//! file is a transcript, which has whole sessions, or a Markdown *page*, which may show only excerpts.
+//! file is a transcript, which has whole sessions, or a Markdown [page](crate::transcript#terms), which may show only
+//! excerpts.
 //!
 //! A run is evaluated at its end. If it has to stop at the first difference or failure, it is evaluated after each
 //! command.
@@ -43,7 +44,7 @@ pub(crate) struct Evaluation {
     /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
     /// script, and expects nothing.
     expects_output: bool,
-    /// For each entry of the log that has been evaluated, the changes that would make the file match.
+    /// The changes that would make the file match. `compared[i]` belongs to `Log::entries[i]`.
     pub(crate) compared: Vec<Vec<Change>>,
     /// The number of commands that have been evaluated.
     judged: usize,
@@ -54,7 +55,7 @@ pub(crate) struct Evaluation {
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
     /// its output.
     pub(crate) has_command: bool,
-    /// The kinds of hints that are not to be given any more, because they were given already, or would mislead.
+    /// The kinds of explanations that are not to be given any more, because they were given already, or would mislead.
     withheld_explanations: Vec<Discriminant<FindingKind>>,
     /// The number of the first line that makes later deletions unsafe, as the module `doubt` explains.
     pub(super) first_doubt: Option<usize>,
@@ -153,7 +154,7 @@ impl Evaluation {
         self.judge_commands_without_output(log, log.commands.len());
     }
 
-    /// Records that a piece of output differs, with the warnings and hints that the difference calls for.
+    /// Records that a piece of output differs, with the warnings and explanations that the difference calls for.
     fn note_difference(&mut self, command: Option<&Command>, output: &Output, changes: &[Change]) {
         self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, changes));
         self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
@@ -168,8 +169,8 @@ impl Evaluation {
             && removed.iter().any(|(_, line)| has_other_handle(line, command))
         {
             self.findings.push(FindingKind::OtherHandle.at(command.number));
-            // The commands below will not find the key under the page's handle. A hint to generate the key in a setup
-            // would mislead.
+            // The commands below will not find the key under the page's handle. The suggestion to generate the key in a
+            // setup would mislead.
             self.withheld_explanations.push(discriminant(&FindingKind::NeedsKey));
         }
     }
@@ -328,8 +329,9 @@ impl Evaluation {
         self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
     }
 
-    /// Adds a hint about the directive that would have prevented this failure. Each kind of hint is given only once. If
-    /// the failed command is itself a login, the page does not lack a login, so that hint is not given from then on.
+    /// Adds an explanation that names the directive that would have prevented this failure. Each kind of explanation is
+    /// given only once. If the failed command is itself a login, the page does not lack a login, so `NeedsLogin` is
+    /// withheld from then on.
     fn explain(&mut self, command: &Command, printed: &str) {
         if command.typed.as_ref().is_some_and(|(tool, line)| login_name(*tool, line.expose()).is_some()) {
             self.withheld_explanations.push(discriminant(&FindingKind::NeedsLogin("")));

@@ -44,7 +44,7 @@ pub enum Strictness {
     AsSaved,
 }
 
-/// A line, or the banner.
+/// A line, or the caution banner.
 #[derive(Default)]
 pub(crate) struct Part<'t> {
     pub(crate) text: &'t str,

@@ -1,5 +1,5 @@
-//! Explains why a command has failed, and gives hints about what the file may lack for the command to succeed, such as
-//! a directive that logs in or creates a key.
+//! Explains why a command has failed, and what the file may lack for the command to succeed, such as a directive that
+//! logs in or creates a key.
 
 use super::failure_words::shows_failure;
 use crate::outcome::ErrorKind;
@@ -52,7 +52,7 @@ pub(super) fn reason(command: &Command, printed: &str) -> String {
     error.to_string()
 }
 
-/// Returns the hint for a failure that a directive would prevent on a test cluster.
+/// Returns the explanation for a failure that a directive would prevent on a test cluster.
 ///
 /// A command's result does not keep the HSMs' refusals, so this searches for their messages.
 pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
@@ -72,15 +72,15 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     lacks_login.then_some(FindingKind::NeedsLogin(login))
 }
 
-/// Returns a hint if a line below `#! run` was taken for an abbreviated command, which the tool then could not parse.
-/// The line may be meant for a shell, as `find .` is.
+/// Returns an explanation if a line below `#! run` was taken for an abbreviated command, which the tool then could not
+/// parse. The line may be meant for a shell, as `find .` is.
 pub(super) fn shell_explanation(command: &Command) -> Option<Finding> {
     let is_misread = command.result.error.as_ref()?.kind != ErrorKind::Execution;
     (is_misread && command.source == Source::RunBlock && named_tool(command.line()).is_none())
         .then(|| FindingKind::MayBeShell("an abbreviated command").at(command.number))
 }
 
-/// Returns the hint for the first login that has failed because the cluster is not activated.
+/// Returns the explanation for the first login that has failed because the cluster is not activated.
 pub(crate) fn activation_explanation(log: &Log, form: Form) -> Option<Finding> {
     let directive = if form.hides_directives() { HIDDEN_ACTIVATION } else { ACTIVATION };
     Some(FindingKind::NotActivated(directive).at(log.login_before_activation?))

@@ -92,7 +92,7 @@ impl Evaluation {
 
     /// Fails if the log has an error, such as a failed directive. The run then ends without a diff, which would have
     /// shown the commands that failed earlier. One of those may be the cause. So a directive's error also names the
-    /// first unexpected failure, with the hints up to that line.
+    /// first unexpected failure, with the explanations up to that line.
     pub(crate) fn check_directives(&mut self, journal: &Journal) -> Result<(), Finding> {
         let mut log = journal.log();
         let Some(mut error) = log.error.take() else { return Ok(()) };

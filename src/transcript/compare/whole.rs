@@ -43,7 +43,7 @@ pub(crate) enum Change {
 pub(crate) struct Comparison {
     pub(crate) strictness: Strictness,
     pub(crate) bindings: Bindings,
-    /// Whether a new banner is written as its shorthand.
+    /// Whether a new caution banner is written as its shorthand.
     abbreviates: bool,
 }
 

@@ -1,5 +1,5 @@
-//! Makes steps of the lines of a code block that runs. `reader` has decided that the block runs, and this module
-//! decides for each line whether it is a command, an answer to a prompt, output, or a shell command that is left out.
+//! Parses the lines of a code block that runs. `reader` has decided that the block runs, and this module decides for
+//! each line whether it is a command, an answer to a prompt, output, or a shell command that is left out.
 
 use super::LeftOut;
 use super::element::CodeBlock;

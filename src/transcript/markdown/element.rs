@@ -41,7 +41,7 @@ pub(super) enum Element {
     Strays(usize, Vec<Stray>),
     Heading(usize),
     /// The first and the last line of a `<pre>` block. This element is ordered by its last line, and so follows the
-    /// steps inside the block. A `#! skip` above the block is used up here at the latest.
+    /// steps inside the block. A `#! skip` above the block ends at this element, even if the block has no step to skip.
     Preformatted(usize, usize),
     /// A MkDocs note or tab, or an indented block that holds a fence.
     Container(usize, Vec<Element>),

@@ -54,8 +54,8 @@ impl Reader {
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
                 self.page.note_unsafe_below(number, Gap::OTHER_CLUSTER);
             }
-            // A line that is not played has `Source::RunBlock` only if it stands below `#! run`, and exports or unsets
-            // the login variables of `cloudhsm-cli`.
+            // Below `#! run`, a line such as `export CLOUDHSM_ROLE=admin` types nothing, but `check` does apply it, so
+            // it is no gap. Of the lines that get here, only those have `Source::RunBlock`.
             let is_login = lines.iter().any(|line| line.parsed.source == Source::RunBlock);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
                 self.page.note_start(number, start.tool, start.configuration());

@@ -1,11 +1,23 @@
 //! Reads a *page*: a Markdown file whose code blocks show sessions of the tools, and which `check` runs as a test.
 //!
-//! The result has one `ParsedLine` for each line of the page, so that line numbers agree. A line that does not run, such as
-//! prose, becomes a blank step. The steps are divided into *turns*, which are runs of lines that one tool's session
-//! reads. Lines that begin with `#!` are *directives* to `check`, and usually stand in HTML comments.
+//! The result has one `ParsedLine` for each line of the page, so that line numbers agree. A line that does not run,
+//! such as prose, becomes a blank line. The lines are divided into *turns*, which are runs of lines that one tool's
+//! session reads. Lines that begin with `#!` are *directives* to `check`, and usually stand in HTML comments.
 //!
-//! `blocks` finds the page's structure, and `reader` makes steps of that. `stray` and `lost_step` report the commands
-//! that a reader would type, but that `check` would not run.
+//! ```text
+//! Log in, and list the users.                      prose, which becomes a blank line
+//! <!-- #! run loginHSM PRECO admin password -->    a command that runs, although readers do not see it
+//! ~~~
+//! aws-cloudhsm>listUsers                           a command; its prompt makes the block run
+//! ...                                              stands for any lines of output
+//! ~~~
+//! ~~~
+//! deleteUser CU bob                                a lost step: without a prompt, it does not run
+//! ~~~
+//! ```
+//!
+//! `blocks` finds the page's structure, and `reader` decides which blocks run. `stray` and `lost_step` report the
+//! commands that a reader would type, but that `check` would not run.
 //!
 //! Unlike in a transcript, a tool's session stays open while another tool has its turn, and input may have
 //! `placeholders`. The methods of `Form` name the other rules in which a page differs from a transcript.
@@ -50,7 +62,7 @@ pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
 
-/// What reading a page has found out, besides its steps and turns. A line's *number* counts from 1, and its *index*
+/// What reading a page has found out, besides its lines and turns. A line's *number* counts from 1, and its *index*
 /// from 0.
 #[derive(Default)]
 pub(crate) struct Page {
@@ -60,8 +72,8 @@ pub(crate) struct Page {
     /// command that does not run, which may be the export of the key. On a cluster that keeps its changes, `check`
     /// refuses a page that deletes a key or a user below this line.
     pub(super) unsafe_below: Option<(usize, Gap)>,
-    /// The other code that is left out although no `#! skip` or `#! shell` says so, with the number of its first line.
-    /// On a cluster that keeps its changes, a gap above a deletion gets a warning.
+    /// The milder gaps: code that is left out although no `#! skip` or `#! shell` says so, with the number of its first
+    /// line. On a cluster that keeps its changes, a gap above a deletion gets a warning.
     pub(super) gaps: Vec<(usize, Gap)>,
     /// The numbers of the lines that stand above their block's first prompt, in order. These lines are compared as more
     /// output of the block above, although they may be a caption or a shell command.

@@ -102,8 +102,7 @@ impl Sources<'_> {
 
 impl Values {
     /// Puts the values into the input, and into the output that names the same placeholders. A value comes from the
-    /// arguments of `--var`, which are `given`, or else from the environment, or else from the `#! var` lines, which
-    /// are `stated`.
+    /// arguments of `--var`, or else from the environment, or else from the page's `#! var` lines.
     pub(crate) fn fill(
         layout: &mut Layout,
         from_page: &[Assignment],
@@ -181,7 +180,7 @@ impl Values {
     /// Returns a text with the values in place of its placeholders.
     ///
     /// `cloudhsm-cli` splits words as a shell does, so its values may need quoting, which depends on the text before
-    /// them. For that tool, `above` has the command's earlier lines. For all other text it is `None`.
+    /// them. For that tool, `earlier_cli_lines` has the command's earlier lines. For all other text it is `None`.
     fn filled(
         &mut self,
         index: usize,

@@ -94,8 +94,8 @@ impl Region<'_> {
 }
 
 /// Looks for a step in the `rendered` lines, which a browser shows for the page's line with this index. If there are
-/// several, a certain step wins over a line that only resembles one, and that wins over a mention in a heading or a
-/// table.
+/// several, the most serious is returned: first a definite step, then a line that only resembles a step, and last a
+/// mention in a heading or a table.
 fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     let stray = |(line, context): &(String, Context)| {
         let finding = match (stray::in_prose(line), context) {

@@ -64,7 +64,7 @@ pub(super) struct Reader {
     has_commands: bool,
     /// Whether a session is under way, so that a line without a prompt is its output.
     pub(super) is_in_session: bool,
-    /// Whether the last line that was played is input, so that no output of its command is shown.
+    /// Whether the last line of a session so far is input, so that no output of its command is shown.
     pub(super) lacks_output: bool,
     /// How the last line was written, if it ends with a backslash and so continues in the next line.
     pub(super) continued: Option<Continued>,
@@ -95,7 +95,7 @@ pub(super) enum Continued {
     Shell,
 }
 
-/// Reads a page. Returns its lines with their steps, its turns, and all else that was found out about it.
+/// Reads a page. Returns its lines, its turns, and all else that was found out about it.
 pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     let mut layout = Layout::of_prose(text);
     let mut elements = elements(&layout.lines.iter().map(|line| line.saved.as_str()).collect::<Vec<_>>());

@@ -1,5 +1,5 @@
-//! Makes steps of the lines of *scripts*: the block below `#! run`, or the single line of `#! run COMMAND`, which
-//! readers do not see. `script` finds out what each line means.
+//! Makes steps of *run lines*: the lines of the block below `#! run`, or the single line of `#! run COMMAND`, which
+//! readers do not see. `run_line` finds out what each line means.
 
 use std::mem;
 
@@ -45,14 +45,15 @@ impl Reader {
         if !is_continued(step.kind, &step.text) {
             self.continued = None;
         }
-        // The lines below a script's command are not its output. Only a block below `#! output` is.
+        // The lines below a run line's command are not its output. Only a block below `#! output` is.
         self.is_in_session = false;
         self.lacks_output = source == Source::RunBlock;
         self.turns.include(index);
         self.set(index, ParsedLine { source, ..step }, Role::Hidden);
     }
 
-    /// Forgets the state of the script at the end of a block. Only the exported login variables last beyond the block.
+    /// Forgets the state of the run lines at the end of a block. Only the exported login variables last beyond the
+    /// block.
     pub(super) fn end_run_block(&mut self) {
         self.run_state =
             RunState { exported: mem::take(&mut self.run_state.exported), ..RunState::default() };
@@ -83,8 +84,8 @@ impl Reader {
             Ok(RunLine::Start(tool)) => self.turns.current = Some(tool),
             Ok(RunLine::Export(assignments)) => {
                 assign(&mut self.run_state.exported, index, assignments);
-                // The step is blank, but keeps its source. So `#! run export …` is allowed only on a test cluster, like
-                // any other line that readers do not see.
+                // The parsed line is blank, but keeps its source. So `#! run export …` is allowed only on a test
+                // cluster, like any other line that readers do not see.
                 self.set(index, ParsedLine { source, ..ParsedLine::new(LineKind::Blank, "") }, Role::Prose);
             }
             Ok(RunLine::Shell) => self.page.left_out.push((index + 1, LeftOut::ShellCommand)),

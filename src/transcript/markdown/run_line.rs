@@ -1,4 +1,4 @@
-//! Finds out what a line of a *script* means. A script is the block below `#! run`, or the single line of
+//! Finds out what a *run line* means. That is a line of the block below `#! run`, or the single line of
 //! `#! run COMMAND`.
 //!
 //! Such lines usually have no prompt, so the text alone must tell which tool gets the command. They may also be written
@@ -37,7 +37,7 @@ pub(super) enum RunLine<'a> {
     Input,
 }
 
-/// What the lines of scripts so far mean for the next one.
+/// What the run lines so far mean for the next one.
 #[derive(Default)]
 pub(super) struct RunState {
     /// How many of the next lines may be a password, because the last command may prompt for one.

@@ -55,8 +55,8 @@ impl Reader {
 /// Returns whether an element uses up a pending `#! skip`.
 fn has_code_or_step(element: &Element) -> bool {
     match element {
-        // If a note stands in a quotation, CommonMark takes its indented body for code. Such a doubtful block counts
-        // only if it has a command.
+        // If a note stands in a quotation, CommonMark takes its indented body for code. Such a block counts only if it
+        // has a command.
         Element::Code(block) => block.info.is_some() || !block.may_be_prose || has_command_to_skip(element),
         Element::Preformatted(..) => true,
         Element::Strays(_, strays) => strays.iter().any(Stray::is_step),

@@ -41,8 +41,9 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
         return is_step.then_some(FindingKind::OutsideCode);
     }
     let Some((span, rest)) = leading_code(line) else { return step_at_start(line, Place::Prose) };
-    // Inline code is judged by itself if nothing follows it, or only a remark in parentheses. At the beginning of a
-    // sentence it is only mentioned, unless it is a bare prompt, and a command follows.
+    // The line begins with inline code. That code may be a step if nothing follows it, or only a remark in parentheses.
+    // If a sentence goes on, as in "`aws-cloudhsm>quit` ends the session", the code is only mentioned. The exception is
+    // a prompt in code with its command outside: "`aws-cloudhsm>` listUsers".
     let rest = rest.trim_start_matches(['`', ' ', '.', ',', ';', ':']);
     if rest.is_empty() || rest.starts_with('(') {
         return step_at_start(span, Place::Prose);
@@ -74,7 +75,7 @@ fn leading_code(line: &str) -> Option<(&str, &str)> {
     line.strip_prefix('`')?.trim_start_matches('`').split_once('`')
 }
 
-/// Returns the error for a line that shows a step, and is not played.
+/// Returns the error for a line that shows a step, but does not run.
 pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
     if place == Place::Output {
         return step_at_start(without_markers(line), place);

@@ -1,5 +1,5 @@
-//! The loop that plays transcripts and pages (Markdown files), turn by turn. A turn is a run of consecutive lines that
-//! one session reads, with the directives above them.
+//! The loop that plays transcripts and Markdown [pages](crate::transcript#terms), turn by turn. A turn is a run of
+//! consecutive lines that one session reads, with the directives above them.
 //!
 //! In a transcript, each turn has a session of its own. In a page, a tool's session stays open during the turns of the
 //! other tools, as in terminals side by side.

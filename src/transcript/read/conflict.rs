@@ -33,7 +33,7 @@ pub(crate) fn in_runbook(layout: &Layout, page: Option<&Page>) -> Vec<Finding> {
     };
     let is_prose = |index: usize| page.is_some_and(|page| !page.code_lines.contains(&index));
 
-    // Search the lines as the file has them, and not the parsed steps: Markdown takes the line above `=======` for a
+    // Search the lines as the file has them, and not the parsed lines: Markdown takes the line above `=======` for a
     // heading, and so for prose.
     let lines: Vec<&str> = layout.lines.iter().map(|line| line.saved.as_str()).collect();
     let mut conflicts = find(&lines);

@@ -1,7 +1,8 @@
-//! Tells the lines of a file's sessions from the prose around them, which is the author's own text.
+//! Keeps each line of a file both as it was saved and as it was parsed, so that an update can change the output and
+//! leave the author's prose alone. `plain` builds the layout of a transcript, and `markdown` that of a page.
 //!
-//! The player sees a transcript with as many lines as the file, so that line numbers agree. In that transcript, prose
-//! is blank, and the other lines lack their *margin*: the indentation that the whole session has in the file.
+//! The parsed lines form the [bare transcript](crate::transcript#an-example), which the player sees. There, prose is
+//! blank, and the other lines lack their *margin*: the indentation that the whole session has in the file.
 
 use crate::transcript::line::LineKind;
 use crate::transcript::parsed::ParsedLine;
@@ -21,8 +22,8 @@ pub(crate) struct Line {
     /// The line as the player sees it.
     pub(crate) parsed: ParsedLine,
     pub(crate) role: Role,
-    /// Whether the line is played, but may really be prose, as in a Markdown block whose fence is not closed. An update
-    /// must not remove such a line.
+    /// Whether a page's line was read as part of a session, but may really be prose, as in a block whose fence is not
+    /// closed. An update must not remove such a line.
     pub(crate) may_be_prose: bool,
 }
 
@@ -31,7 +32,7 @@ pub(crate) struct Line {
 pub(crate) enum Role {
     /// The author's text, which is neither compared nor changed.
     Prose,
-    /// A directive or a command below which no output can be written, such as a directive in a Markdown comment.
+    /// A page's line below which no output can be written: a directive in a comment, or a line of `#! run`.
     Hidden,
     /// A line of a session. New lines below it get this margin.
     Session { margin: String },
@@ -61,7 +62,7 @@ impl Layout {
         self.lines.iter().map(|line| &line.parsed)
     }
 
-    /// Returns the transcript that the player sees.
+    /// Returns the bare transcript, which has a line for each line of the file.
     pub(crate) fn transcript(&self) -> String {
         self.lines.iter().flat_map(|line| [&line.parsed.text, "\n"]).collect()
     }

@@ -1,5 +1,6 @@
 //! Reads a plain transcript, as opposed to a Markdown page. The transcript's sessions may be indented, and may have
-//! prose above and below them. No markup sets that prose apart, so this module finds where each session begins and ends.
+//! prose above and below them. No markup sets that prose apart, so this module finds where each session begins and
+//! ends.
 
 use super::layout::{Layout, Line, Role, dedented, indentation};
 use crate::testbed::Directive;

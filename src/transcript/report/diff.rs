@@ -17,8 +17,9 @@ const LEGEND: &str = "\u{b7} is a blank, \u{2192} a tab";
 /// The number of unchanged lines around a change.
 const CONTEXT: usize = 3;
 
-/// The numbers of a file's lines at which a new output begins. The file's text does not tell: a command below `#! run`
-/// has no prompt, whereas a line with a prompt may be skipped, or be part of an output.
+/// The numbers of a file's lines at which a new output begins. The diff uses them to name the command to which a change
+/// belongs. A search for prompts would not find these lines: a command below `#! run` has no prompt, whereas a line
+/// with a prompt may be skipped, or be part of an output.
 #[derive(Default)]
 pub(crate) struct OutputStarts {
     commands: HashSet<usize>,

@@ -41,11 +41,12 @@ pub struct Playback {
     pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
-    /// The run's other errors, warnings and hints.
+    /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,
-    /// The edits that turn the saved transcript into `text`.
+    /// The edits that turn the old text into `text`. Each old line lies in exactly one `Same` or `Removed`.
     pub(crate) changes: Vec<Change>,
-    /// `None` for a recording, which has no saved transcript.
+    /// The lines at which each command's output begins, for the headers of the diff. `None` for a recording, which has
+    /// no saved transcript.
     pub(crate) output_starts: Option<OutputStarts>,
     /// Hides the file's passwords.
     pub(crate) mask: Mask,
@@ -53,6 +54,9 @@ pub struct Playback {
 
 impl Playback {
     /// Compares the output that has not been compared yet, and builds the result of the run. This empties the journal.
+    ///
+    /// The result's text and changes describe the [bare transcript](crate::transcript#an-example). Pass the result to
+    /// `Layout::apply_to_file` before you save its text, or quote a line of the file from it.
     pub(crate) fn of_run(journal: &Journal, evaluation: &mut Evaluation, testbed: &Testbed) -> Self {
         let mut log = mem::take(&mut *journal.log());
         log.unfired.get_or_insert_with(|| testbed.unused());
@@ -65,11 +69,11 @@ impl Playback {
         let unplayed = take_unplayed_lines(&mut log, &compared, form);
         let changes = changes_with_wildcards(&log, compared, &evaluation.comparison.bindings, testbed);
 
-        // Even without a command, a run may have checked something: a transcript its setup, or a Markdown page the
-        // whole startup banner of a tool.
+        // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
+        // Markdown page may show the whole startup banner of a tool.
         let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
-        // The search for passwords takes longer than the run, and a clean run quotes no line.
+        // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
         let mut playback = Self {
             mask: if is_clean { Mask::default() } else { Mask::of(&text) },
@@ -89,7 +93,7 @@ impl Playback {
     }
 
     /// Removes the file's passwords from the unplayed lines and the reasons of failures. `answers` are the lines that
-    /// prompts have taken from a page's scripts, which count as passwords, too.
+    /// prompts have taken from a page's `#! run` lines, which count as passwords, too.
     fn mask_messages(&mut self, answers: &[Secret]) {
         for answer in answers {
             self.mask.add_answer(answer.expose());
@@ -137,7 +141,7 @@ impl Playback {
         Some((number, self.mask.line(line).trim().to_owned()))
     }
 
-    /// Returns a mask that also knows the passwords in the lines that were not played: the file's prose, and its
+    /// Returns a mask that also knows the passwords in the lines that the session lacks: the file's prose, and its
     /// outdated output.
     fn file_mask(&self) -> Mask {
         let mut saved = String::new();
@@ -158,8 +162,8 @@ impl Playback {
     }
 }
 
-/// Takes the findings out of the log and the evaluation, and adds those that concern the run as a whole. Here and below,
-/// `compared[i]` has the changes for `log.entries[i]`.
+/// Takes the findings out of the log and the evaluation, and adds those that concern the run as a whole. Here and
+/// below, `compared[i]` has the changes for `log.entries[i]`.
 fn take_findings(log: &mut Log, evaluation: &mut Evaluation, compared: &[Vec<Change>]) -> Vec<Finding> {
     let mut findings = mem::take(&mut log.findings);
     findings.append(&mut evaluation.findings);
@@ -211,7 +215,7 @@ fn changes_with_wildcards(
 }
 
 /// A transcript that was saved on another cluster has that cluster's addresses, which an update would overwrite.
-/// Returns the hint to put such a session into a Markdown page, which may show other addresses.
+/// Returns the finding that suggests moving such a session into a Markdown page, which may show other addresses.
 fn address_explanation(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> Option<Finding> {
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };
@@ -219,7 +223,7 @@ fn address_explanation(log: &Log, compared: &[Vec<Change>], hsms: &[String]) -> 
     })
 }
 
-/// Returns a hint for the first outdated line of a transcript in which `...` seems to be meant as a wildcard.
+/// Returns an explanation for the first outdated line of a transcript in which `...` seems to be meant as a wildcard.
 fn ellipsis_explanation(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> {
     log.entries.iter().zip(compared).find_map(|(entry, changes)| {
         let Entry::Output(output) = entry else { return None };

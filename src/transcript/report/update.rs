@@ -1,7 +1,8 @@
-//! Applies the changes of a played transcript to the file's own lines, and verifies that only output has changed.
+//! Applies the changes of the [bare transcript](crate::transcript#an-example) to the file's own lines, and verifies
+//! that only output has changed.
 //!
-//! The transcript that was played lacks the file's prose and its margins, which are the indentation of its sessions.
-//! The [`Layout`] has both, so the updated file gets them back.
+//! The bare transcript lacks the file's prose and its margins, which are the indentation of its sessions. The
+//! [`Layout`] has both, so the updated file gets them back.
 
 use std::mem;
 

@@ -2,6 +2,9 @@
 //!
 //! First, as many of the page's *shown* lines as possible are paired with *printed* lines. Then the unpaired lines
 //! between each two pairs are corrected. The page's ellipses stay.
+//!
+//! For example, a page shows the four lines `a x ... e`, and the command prints `a b c d e`. The lines `a` and `e` are
+//! paired. The line `x` is *stale*, because it has no partner. It is replaced by `b`, and the ellipsis covers `c d`.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -35,7 +38,7 @@ impl Alignment<'_> {
         // Each pair was tried alone, so two pairs may need different values for the same `[=name]`. Match the pairs
         // again in order, keep the values this time, and drop the pairs that conflict.
         pairs.retain(|(shown, printed)| fit(*shown, *printed, bindings).is_some());
-        // An extra pair beyond the last lines closes the final gap.
+        // The loop corrects the lines above each pair. An extra pair beyond the end makes it reach the last lines, too.
         pairs.push((self.shown.len(), self.printed.len()));
         let mut next_shown = 0;
         let mut next_printed = 0;
@@ -66,7 +69,7 @@ impl Alignment<'_> {
         let is_ellipsis = |at: &usize| self.shown.get(*at).is_some_and(|line| line.is_ellipsis);
         // Entry 0 only stands for the beginning of the output, and is no line of the page.
         let stale: Vec<usize> = shown.clone().filter(|at| *at > 0 && !is_ellipsis(at)).collect();
-        // Without an ellipsis in the gap, all of its printed lines replace all of its shown lines.
+        // If none of these shown lines is an ellipsis, the printed lines replace all of them.
         if !shown.clone().any(|at| is_ellipsis(&at)) {
             for at in stale {
                 self.replace(at, None);
@@ -92,7 +95,7 @@ impl Alignment<'_> {
             self.replace_or_refuse(at, last.filter(|last| self.resembles(at, *last)));
         }
 
-        // A line between two ellipses has no fixed place, so search the rest of the gap for its replacement.
+        // A line between two ellipses has no fixed place, so search the remaining printed lines for its replacement.
         for at in stale.into_iter().filter(|at| (first..end).contains(at)) {
             let replacement = self.find_replacement(at, printed.clone());
             self.replace_or_refuse(at, replacement);

@@ -4,6 +4,9 @@
 //! line of its own, stands for any number of printed lines. The excerpt *fits* if the shown lines match the printed
 //! lines in order, and omit only what [`Omissions`] allows. If the excerpt does not fit, `correction` decides how
 //! `check --update` rewrites it.
+//!
+//! For example, if a command prints the four lines `a b c d`, the excerpts `a ... d` and `... c ...` fit. The excerpt
+//! `a b` does not, because it lacks a final ellipsis.
 
 mod correction;
 mod tables;

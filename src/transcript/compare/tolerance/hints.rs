@@ -50,12 +50,13 @@ impl Sentence {
     }
 }
 
-/// Returns a line of a hint without the parts that earlier releases did not give. These hints have a step for each
+/// Returns a line of a hint without the parts that earlier releases did not give. These hints list a command for each
 /// server, so [`RETIRED`] cannot list all their forms.
 fn without_later_additions(line: &str) -> String {
-    // The advice that unlocks a CO has this option with a placeholder.
+    // Earlier releases gave logins without `-2fa`. The hint on unlocking a CO spells that option `-2fa <file>`.
     let line = without_second_factor(line).replace(" -2fa <file>", "");
-    // This searches for the condition in the console's warning of other credentials after a copy.
+    // After a copy, the console may warn that a user's credentials differ between servers. Earlier releases gave
+    // that warning without the clause `; if those on server N are right`.
     if let Some((finding, rest)) = line.split_once("; if those on server ")
         && let Some((_, steps)) = rest.split_once(" are right")
     {
@@ -125,7 +126,7 @@ fn in_each_mode(sentence: &str) -> Vec<String> {
         .collect()
 }
 
-/// Returns the words of a hint, without the word `then` and the commas that separate its steps. For example,
+/// Returns the words of a hint, without the word `then` and the commas that separate its commands. For example,
 /// `exit, then listUsers` becomes `exit listUsers`.
 fn wording(line: &str) -> String {
     let words = line.split_whitespace().filter(|word| *word != "then").map(|word| word.trim_end_matches(','));

@@ -1,10 +1,11 @@
 //! The differences between expected and printed output that `check` tolerates. Most functions here take both texts, and
 //! return one text rewritten in the form of the other, so that the two then compare equal.
 //!
-//! A *transcript* is a plain file with whole sessions. A *page* is a Markdown file that shows excerpts, perhaps from
+//! A transcript has whole sessions, whereas a Markdown [page](crate::transcript#terms) shows excerpts, perhaps from
 //! another cluster. A *person* is a human at a terminal, whom the tools give more help than a program.
 //!
-//! This table is complete. Under [`Strictness::Exact`](crate::transcript::Strictness), only its first two rows apply.
+//! This table is complete. Under [`Strictness::Exact`](crate::transcript::Strictness), only its first two rows apply to
+//! a command's output.
 //!
 //! | Tolerated | In | By |
 //! | --- | --- | --- |
@@ -20,6 +21,8 @@
 //! | the default cluster in the prompt of `cloudhsm-cli`, in place of the last one used | any file | `Console::select_prompt` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
 //! | the same, and a session without the tool's last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
+//! | any text above the startup banner | a transcript | `plain::read`, `banner::trim` |
+//! | any text below the console's last line, up to the next input or directive | a transcript | `plain::read`, `Form::has_prose_below_goodbye` |
 //! | no output of a command that succeeds | a page | `evaluation::shows_nothing` |
 //! | the lines for which `...` stands; no caution banner | a page | `Excerpt::alignment` |
 //! | no `success on server` lines | a page | `Excerpt::omit_success_lines` |

@@ -1,7 +1,8 @@
 //! Tolerates the values that differ in every run, such as the check value of a generated key.
 //!
 //! A transcript has wildcards for these values. A Markdown page shows the values of its author's run instead, and each
-//! of those texts then *stands for* the value that this run prints in its place.
+//! of those texts then *stands for* the value that this run prints in its place. For example, if the page shows the
+//! check value `0x7a9f01` where this run prints `0x33c0de`, those two match each other throughout the page.
 
 use std::collections::HashMap;
 

@@ -1,7 +1,7 @@
 //! Implements [`Console`] for the player: when a tool shows a prompt, this file finds the line that answers it.
 //!
-//! A transcript shows each prompt with its input. A *page*, which is a Markdown file, may leave prompts out. A page may
-//! also give input without prompts, in a *script* block or in a hidden `#! run` directive.
+//! A transcript shows each prompt with its input. A Markdown [page](crate::transcript#terms) may leave prompts out. A
+//! page may also give input without prompts, in *run lines*: the block below `#! run`, or a hidden `#! run COMMAND`.
 
 use std::cell::RefCell;
 
@@ -46,8 +46,8 @@ impl<S: Stage> Player<S> {
                 // The command has printed this line, which only looks like input, as a key's label can.
                 _ if kind != looks_like => None,
                 LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
-                // A script's command has no prompt of its own, so it matches any command prompt of its tool: `server0>`
-                // as well as `aws-cloudhsm>`.
+                // The command of a run line has no prompt of its own, so it matches any command prompt of its tool:
+                // `server0>` as well as `aws-cloudhsm>`.
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
                     parsed.prompted().map(|(_, typed)| typed)
                 }
@@ -110,7 +110,7 @@ impl<S: Stage> Player<S> {
         }
     }
 
-    /// Answers a prompt of a command. `is_answer` tells which lines of a script can be meant for it.
+    /// Answers a prompt of a command. `is_answer` tells which run lines can be meant for it.
     fn respond(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         debug_assert!(LineKind::of(prompt) == LineKind::Answer, "{prompt:?} is missing from PROMPTS");
         if is_confirmation(prompt)
@@ -138,10 +138,10 @@ impl<S: Stage> Player<S> {
     }
 
     /// Answers a prompt in a page, which may show the prompt with its answer, show it without an answer, or omit it.
-    /// The answer that the page shows comes first, then the next line of a script, and then a default.
+    /// The answer that the page shows comes first, then the next run line, and then a default.
     fn respond_in_page(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
         let run_input = self.take_run_input(is_answer);
-        // If the script declines where the shown answer accepts, or the reverse, then the script's answer counts.
+        // If the run line declines where the shown answer accepts, or the reverse, then the run line counts.
         let contradicts_run_input = |(_, shown): (usize, String)| {
             run_input.as_ref().is_some_and(|(line, _)| declines(prompt, line) != declines(prompt, &shown))
         };
@@ -182,8 +182,8 @@ impl<S: Stage> Player<S> {
         input
     }
 
-    /// Takes the next line of a script, if `is_answer` accepts it, and returns the line with its source. The directives
-    /// above the line run first.
+    /// Takes the next run line, if `is_answer` accepts it, and returns the line with its source. The directives above
+    /// the line run first.
     fn take_run_input(&mut self, is_answer: &dyn Fn(&str) -> bool) -> Option<(String, Source)> {
         let at = self.before_next_command().find(|at| self.kind(*at) == LineKind::Input)?;
         let line = self.line_at(at).to_owned();
@@ -326,7 +326,7 @@ impl<S: Stage> Console for Player<S> {
     fn mention_directives(&mut self) {
         // Up to version 1.8.0, the summary of directives ended with this line, so copied sessions may have it. Listing
         // it in retired_hints.txt is not enough, because it looks like a directive and would be run. Only the output
-        // and the hints of the current run keep a line from being played.
+        // and the hints of the current run keep a line from being run.
         const EARLIER_LAST_LINE: &str = "#! help explains them.";
         self.journal.log().hints.extend([directive_summary(), EARLIER_LAST_LINE.to_owned()]);
     }

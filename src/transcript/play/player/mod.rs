@@ -4,10 +4,9 @@
 //! above that line: it pairs expected output with what was printed, runs directives, and reports input whose prompt did
 //! not appear.
 //!
-//! A *page* is a Markdown file that is played like a transcript. It may also have *scripts*, which are lines of input
-//! without prompts. A *turn* is a run of consecutive lines that one session reads. The *goodbye* is the line that
-//! `cloudhsm_mgmt_util` prints when it exits. Indices of lines count from 0, whereas the journal takes line numbers,
-//! which count from 1.
+//! The player also plays Markdown [pages](crate::transcript#terms). It works on one *turn* at a time: the consecutive
+//! lines that one session reads. The *goodbye* is the line that `cloudhsm_mgmt_util` prints when it exits. Indices of
+//! lines count from 0, whereas the journal takes line numbers, which count from 1.
 
 mod input;
 mod lookalikes;
@@ -41,7 +40,7 @@ pub(super) use input::SharedPlayer;
 pub struct Player<S> {
     /// One entry for each line of the file, including comments and output.
     parsed_lines: Vec<ParsedLine>,
-    /// The text of each step, for [`rest`](Self::rest).
+    /// The text of each parsed line, for [`rest`](Self::rest).
     lines: Vec<String>,
     pub(crate) form: Form,
     pub(crate) played_as: PlayedAs,
@@ -52,7 +51,7 @@ pub struct Player<S> {
     /// The index of the last command that was typed.
     last_command: usize,
     /// The last command prompt that the tool has shown in this turn. It may explain why a command with a different
-    /// prompt was not played. Reporting an unplayed command clears this field, so that the hint is not repeated.
+    /// prompt was not played. Reporting an unplayed command clears this field, so that the explanation is not repeated.
     last_prompt: Option<String>,
     /// The place in the output at which a command prompt found no more lines in the turn.
     exhausted_at: Option<Mark>,
@@ -263,7 +262,7 @@ impl<S: Stage> Player<S> {
     /// input is reported, because its prompt did not appear.
     fn consume(&mut self, end: usize, timing: Timing) {
         for at in self.next..end {
-            // A script may have an answer such as `y` for a prompt that did not appear. That is not an error.
+            // A page's `#! run` may give an answer such as `y` for a prompt that did not appear. That is not an error.
             if self.kind(at) == LineKind::Input && cmu::is_answer(self.line_at(at)) {
                 self.erase(at);
             }
@@ -385,8 +384,8 @@ impl<S: Stage> Player<S> {
         let mut log = self.journal.log();
         log.keep(line);
         log.not_played(self.next, if kind.is_run_input() { UNUSED_INPUT.to_owned() } else { redacted(line) });
-        // Two hints can explain why the line was not played. First, a page may answer a confirmation that its command
-        // does not ask for.
+        // Two findings can explain why the line was not played. First, a page may answer a confirmation that its
+        // command does not ask for.
         if self.form.is_written_by_hand()
             && step.answer().is_some_and(|(prompt, _)| is_confirmation(prompt))
             && log.current().is_some_and(|it| it.result.outcome.is_success() && !it.has_confirmation)
@@ -401,8 +400,8 @@ impl<S: Stage> Player<S> {
         }
     }
 
-    /// Turns a script's answer into a blank line. A line of input would split the expected output around it in two,
-    /// whereas a blank line does not.
+    /// Turns an answer that `#! run` gives into a blank line. A line of input would split the expected output around it
+    /// in two, whereas a blank line does not.
     fn erase(&mut self, at: usize) {
         if let (Some(line), Some(parsed)) = (self.lines.get_mut(at), self.parsed_lines.get_mut(at)) {
             line.clear();
