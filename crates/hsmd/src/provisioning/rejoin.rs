@@ -54,7 +54,7 @@ pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> 
     let (hsm, audit_record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
     let next_store = create_next_store(path, &own.store, &hsm, &audit_record)?;
     HsmOwner::of(path).give(&next_store);
-    // Loses nothing: an uninitialized HSM has no keys, and the next store continues its audit log.
+    // Loses nothing: an HSM has a CSR only while it is new or zeroized, and the next store continues its audit log.
     Ok(fs::rename(next_store, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
 }
 
