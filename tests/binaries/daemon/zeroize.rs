@@ -115,6 +115,25 @@ fn a_zeroized_member_empties_no_other_and_rejoins_with_the_users_and_keys_of_the
 }
 
 #[test]
+fn an_hsm_that_only_looks_uninitialized_keeps_a_copy_of_its_store() {
+    let (cluster, _first, second) = start_two_hsms();
+    run_as_co(&cluster, "server 1\ncreateUser CU only_here crypto123\ny").with_code(0);
+    stop(second);
+    let dir = cluster.path("hsm1");
+    let csr = openssl(&dir, &["x509", "-x509toreq", "-in", "cluster.crt", "-signkey", "cluster.key"]);
+    fs::write(dir.join("cluster.csr"), csr).unwrap();
+
+    let member = cluster.path("hsm0");
+    let join = ["cluster", "initialize", "--dir", utf8(&dir), "--member", utf8(&member)];
+    let warning = run(&mut hsmd(&join), "").with_code(0).stderr;
+    assert!(warning.contains("hsm.redb.bak"), "{warning}");
+
+    fs::rename(dir.join("hsm.redb.bak"), dir.join("hsm.redb")).unwrap();
+    let _second = cluster.run_hsm(1);
+    assert!(run_as_co(&cluster, "listUsers").with_code(0).stdout.contains("only_here"));
+}
+
+#[test]
 fn rejoining_never_leaves_the_default_password() {
     let (cluster, first, second) = start_two_hsms();
     let id = id_of(&second);

@@ -6,6 +6,7 @@
 //! hand that user the key.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::backup::{Backup, BackupError};
@@ -51,11 +52,30 @@ pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> 
         None => sibling(path, own)?,
     };
     let Some(donor) = donor.filter(|donor| donor.hsm.is_activated()) else { return Ok(()) };
+
+    // An HSM counts as uninitialized whenever its directory has a CSR, even if a user has only saved one there.
+    if own.hsm.is_activated() && !path.join(ZEROIZED).exists() {
+        keep_store(&path.join(STORE))?;
+    }
+
     let (hsm, audit_record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
     let next_store = create_next_store(path, &own.store, &hsm, &audit_record)?;
     HsmOwner::of(path).give(&next_store);
-    // Loses nothing: an HSM has a CSR only while it is new or zeroized, and the next store continues its audit log.
+    // Loses nothing: the store is new or zeroized, or a copy of it was kept. The next store continues its audit log.
     Ok(fs::rename(next_store, path.join(STORE)).map_err(unreadable(&path.join(STORE)))?)
+}
+
+/// Keeps a copy of a store that has users of its own, and says so.
+fn keep_store(store: &Path) -> Result<(), ReadError> {
+    let copy =
+        files::keep_copy(store).and_then(|copy| copy.ok_or_else(|| ErrorKind::PermissionDenied.into()));
+    let copy = copy.map_err(unreadable(store))?;
+    tracing::warn!(
+        "the users and keys in {} are replaced by those of another member; the previous store is kept as {}",
+        store.display(),
+        copy.display()
+    );
+    Ok(())
 }
 
 /// Backs up another member in the same cluster directory. Returns `None` if no member there is initialized.
