@@ -318,7 +318,7 @@ fn waiting_for_a_password_file_can_be_interrupted() {
     let mut session = Session::at_prompt();
     session.show_wait_notices();
     session.send(&format!("x\x7floginHSM PRECO admin -file {}\r", pipe.display()));
-    session.wait_for("Waiting 1 s for ");
+    session.wait_for(" s for ");
     session.send("\x03");
     session.wait_for("No password: interrupted\r\n");
     session.wait_for_row(PROMPT);

@@ -68,7 +68,9 @@ impl TerminalOutput {
 /// Removes the notices from one line. A hint reaches to the end of the line. A status line stands between two
 /// [`ERASE_ROW`] sequences, which are removed with it. The line editor writes that sequence too, and there it stays.
 fn without_wait_notices(line: &str) -> String {
-    let line = line.split_once("hint: Waiting for ").map_or(line, |(before, _)| before);
+    // A person without line editing gets the hint without its prefix.
+    let hint = line.split_once("hint: Waiting for ").or_else(|| line.split_once("Waiting for server "));
+    let line = hint.map_or(line, |(before, _)| before);
     let mut parts = line.split(ERASE_ROW);
     let mut kept = parts.next().unwrap_or_default().to_owned();
     let mut follows_status = false;
@@ -77,6 +79,11 @@ fn without_wait_notices(line: &str) -> String {
         if !is_status {
             kept.push_str(if follows_status { "" } else { ERASE_ROW });
             kept.push_str(part);
+        } else if let Some((_, echoed)) = part.rsplit_once(')')
+            && echoed.starts_with(char::is_alphanumeric)
+        {
+            // A status ends like `server 1(127.0.1.2)`. A word behind it may be a password that was wrongly echoed.
+            kept.push_str(echoed);
         }
         follows_status = is_status;
     }
