@@ -33,6 +33,7 @@ pub(crate) enum FindingKind {
     Directive { directive: String, reason: String },
     #[error("a script without prompts; `check --update` makes a transcript of it, `record` prints one")]
     Script,
+    /// `record` was given a transcript in place of a script.
     #[error("a transcript already; `check --update` renews it")]
     Transcript,
     #[error("not a script: its first line is no command")]
@@ -112,6 +113,7 @@ pub(crate) enum FindingKind {
     LineBreak(String),
     #[error("{NO_PASSWORD}")]
     NoPassword,
+    /// The text names what the line has, such as `a hidden line`.
     #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
     NeedsTestCluster(&'static str),
     #[error(
@@ -124,7 +126,7 @@ pub(crate) enum FindingKind {
     Unplayed { reason: UnplayedReason, line: String },
     #[error("{} not played", counted(*.0, "more line"))]
     MoreUnplayed(usize),
-    /// The file shows a command after another prompt than the console has there.
+    /// The file shows a command at the wrong prompt, such as `server0>` while the console shows `aws-cloudhsm>`.
     #[error("the prompt here is {prompt}; {remedy}")]
     OtherPrompt { prompt: String, remedy: String },
     #[error("this is the prompt of {0}, whose session needs a line `#! tool {0}` above")]
@@ -133,6 +135,7 @@ pub(crate) enum FindingKind {
     NoCommand,
     #[error("it runs no command but quit")]
     OnlyQuit,
+    /// A page has checked nothing. A *hidden line* is a `#! run COMMAND`.
     #[error("it runs no command that readers see, and shows the output of no hidden line")]
     OnlyHidden,
     #[error("this deletion did not run, because line {0} was not run, or shows another key handle")]
@@ -161,6 +164,7 @@ pub(crate) enum FindingKind {
     NewlyFails,
     #[error("not updated, as the page cannot show this failure; the command must succeed")]
     NoPlaceForFailure,
+    /// A Markdown file was read as a plain transcript, in which its prose cannot be told from output.
     #[error("not updated, as prose could be lost; put the session into code blocks")]
     NoBlocks,
     #[error("not updated, as no single line of the output resembles this one; correct or remove it")]
@@ -171,6 +175,7 @@ pub(crate) enum FindingKind {
     WouldLose,
     #[error("not updated, as this command's output differs, and may show what it writes to standard output")]
     WouldLoseStdout,
+    /// An excerpt would fit with one more `...` at its end. Only the author can decide to omit those lines.
     #[error("not updated, as the lines that a `...` would stand for may matter")]
     Incomplete,
     #[error("not updated, as the file has changed since it was read")]

@@ -27,8 +27,8 @@ pub(crate) const PROMPTS: [&str; 12] = [
     "\t\tEnter the boolean attribute value (0 or 1):",
 ];
 
-/// The comment by which a transcript says that it has the prompts of a script. A script gets fewer prompts than AWS's
-/// tool shows.
+/// When the tools run a script, they omit some prompts that AWS's tool shows, such as `Retry/…`. `record` then writes
+/// this comment into the transcript, so that `check` omits those prompts, too.
 pub(super) const AS_SCRIPT: &str = "# questions: as in a script";
 
 /// The prompt of `cloudhsm-cli` after a line that ends with a backslash.
@@ -53,8 +53,8 @@ pub(crate) enum LineKind {
     Unanswered,
     /// A line of `#! run` that is no command, and so is taken for the answer to a prompt.
     Input,
-    /// A line of `#! run` that is no command, and is unlikely to be an answer, because it has several words and follows
-    /// no command of `#! run`.
+    /// A line of `#! run` that is no command, and is unlikely to be an answer. It has several words, and the last
+    /// command was not given in the same way: in the same block, or likewise by `#! run COMMAND`.
     Unrecognized,
     /// A command for a shell, which never runs.
     Shell,
@@ -227,6 +227,7 @@ pub(super) fn is_help(tool: Tool, typed: &str) -> bool {
     if tool != Tool::Cli {
         return tool.command(typed) == Some("help") || matches!(words.as_slice(), [_, "-h" | "--help"]);
     }
+    // The word may also be a value, as in `--label help`, so ask the parser, which reports help as an error.
     words.iter().any(|word| ["help", "--help", "-h"].contains(word))
         && cli::parse(typed).is_err_and(|error| error.is_help)
 }
@@ -288,6 +289,7 @@ pub(super) fn resembles_input(line: &str) -> bool {
 /// would turn too many ordinary words into commands.
 pub(super) fn named_tool(text: &str) -> Option<Tool> {
     let text = text.trim_start();
+    // `command` expands an abbreviation to the full name. For `cloudhsm-cli`, it always returns `None`.
     Tool::intended(text).filter(|tool| tool.command(text).is_none_or(|name| text.starts_with(name)))
 }
 

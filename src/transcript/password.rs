@@ -37,7 +37,8 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
     lines_with_passwords(script).into_iter().map(|line| line.number).collect()
 }
 
-/// Returns whether a script types any password other than that of the factory login, which is public.
+/// Returns whether a script types any password other than that of the *factory login*, which logs `admin` in with the
+/// publicly known password of a new HSM.
 pub(crate) fn has_secrets(script: &str) -> bool {
     lines_with_passwords(script).iter().any(|line| !line.is_factory_login)
 }
@@ -88,8 +89,8 @@ fn is_factory_login(tool: Tool, line: &str, next_line: &str) -> bool {
 /// Returns how a session of a script or a transcript uses `CLOUDHSM_PIN`. Only `cloudhsm-cli` uses the variable.
 ///
 /// If the session has `login` commands, the variable supplies their password, unless the file types a password below
-/// one of them. If the session has no `login`, the variable logs in at the start, unless the file shows that nobody is
-/// logged in even before any `logout`.
+/// one of them. If the session has no `login`, the variable logs in at the start. But if the file shows the error
+/// `Nobody is logged in` with no `logout` above it, the session began without a login, and the variable is ignored.
 pub(super) fn pin_use(tool: Tool, parsed_lines: &[ParsedLine]) -> PinUse {
     if tool != Tool::Cli {
         return PinUse::Ignored;

@@ -1,5 +1,5 @@
 //! The [`Stage`] on which a transcript is played. The stage runs the transcript's directives, which are the lines that
-//! begin with `#!`. A [`Testbed`] is the usual stage.
+//! begin with `#!`. A [`Testbed`] is the usual stage. The word is unrelated to the four stages of `check`.
 
 use crate::testbed::Testbed;
 

@@ -159,7 +159,7 @@ pub(super) fn first_word(line: &str) -> (&str, &str) {
     (word, rest.trim_start())
 }
 
-/// Returns a line up to its first pipe, redirection or list.
+/// Returns a line up to its first unquoted operator, such as `|`, `>`, `;` or `&&`.
 pub(super) fn before_operator(line: &str) -> &str {
     let Some((end, _)) = bare_characters(line).find(|(_, character)| OPERATORS.contains(character)) else {
         return line;

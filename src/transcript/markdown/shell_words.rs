@@ -38,7 +38,8 @@ impl Page {
     }
 
     /// Returns whether a `#! shell` above the line with this number declares the line to be a shell command. `text` is
-    /// the line, joined with the lines that continue it. A line that concerns the tools is never declared.
+    /// the line, joined with the lines that continue it. A line that [concerns the tools](concerns_tools) is never
+    /// declared.
     pub(super) fn is_declared_shell_command(&self, number: usize, text: &str) -> bool {
         let line = shell_command(text.trim_start()).unwrap_or(text);
         let is_declared = |word: &str| self.shell_words.get(word).is_some_and(|at| *at < number);

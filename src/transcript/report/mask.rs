@@ -52,6 +52,7 @@ impl Mask {
         let text = self.with_stand_ins(text);
         // The words that may be passwords, unless they turn out to be public.
         let mut suspects = Vec::new();
+        // How many of the next lines may answer a password prompt.
         let mut answers_due = 0;
         let mut searched = HashSet::new();
         // Join continued lines, because a password may stand in the line below its flag.

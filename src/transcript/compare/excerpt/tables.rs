@@ -15,6 +15,7 @@ impl Alignment<'_> {
         let tables = self.printed.chunk_by(|_, next| !is_heading(next));
         let tables: Vec<&[&Part<'_>]> =
             tables.filter(|table| table.first().is_some_and(|it| is_heading(it))).collect();
+        // `floating` is empty if the excerpt has no ellipsis.
         if tables.len() < 2 || self.floating.is_empty() {
             return;
         }

@@ -9,6 +9,7 @@ pub(crate) fn in_shown_order(expected: &str, printed: &str) -> String {
     // Each list of the page, as its sorted handles and its text.
     let shown: Vec<(Vec<String>, String)> =
         lists.filter(|text| is_list(text)).map(|text| (handles(&text), text)).collect();
+    // The index in `shown` just past the last list that has matched.
     let mut next = 0;
     let printed: Vec<&str> = printed.split_inclusive('\n').collect();
     let mut reordered = String::new();

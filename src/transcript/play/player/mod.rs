@@ -51,7 +51,7 @@ pub struct Player<S> {
     /// The index of the last command that was typed.
     last_command: usize,
     /// The last command prompt that the tool has shown in this turn. It may explain why a command with a different
-    /// prompt was not played. Reporting an unplayed command clears this field, so that the explanation is not repeated.
+    /// prompt was not played. Reporting an unplayed command clears this field, so that the reason is given only once.
     last_prompt: Option<String>,
     /// The place in the output at which a command prompt found no more lines in the turn.
     exhausted_at: Option<Mark>,
