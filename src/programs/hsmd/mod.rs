@@ -108,7 +108,7 @@ enum Command {
         /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
         #[arg(long = "fault", value_name = "FAULT")]
         faults: Vec<FaultSpec>,
-        /// Do not replicate keys, so that differences between the HSMs persist
+        /// Do not fetch keys from other members; members without this option still fetch keys from these HSMs
         #[arg(long)]
         no_replication: bool,
     },
