@@ -52,6 +52,8 @@ const ADAPTATIONS: &[(&str, &str)] = &[
         "the lines below it are not compared\n",
         "the lines below it are not compared; write # before it and them\n",
     ),
+    // The translation of several sessions exited with 0 unless the last session failed.
+    ("$CU_BOB_PASSWORD\")\nEND\n```", "$CU_BOB_PASSWORD\")\nEND\nexit \"$cli_status\"\n```"),
     // A busy machine may need more than two seconds for a login.
     ("users.txt --timeout 2 login.txt", "users.txt --timeout 60 login.txt"),
     ("users.txt\n#! options --timeout 2\n", "users.txt\n#! options --timeout 60\n"),
