@@ -16,6 +16,7 @@ mod throwaway;
 pub use crate::deprecated::dev::*;
 pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
+#[cfg(feature = "service")]
 pub(crate) use sharing::injectors_in;
 pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 

@@ -23,6 +23,7 @@ pub(super) const NOT_STARTED: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::
 
 /// Returns the injectors of faults for the HSMs in a directory. If a development cluster runs there, the HSMs of its
 /// disabled servers are left out, as they are when its programs number the servers.
+#[cfg_attr(not(feature = "service"), expect(dead_code, reason = "only the program hsmd calls this"))]
 pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryError> {
     let hsms = hsm_directories(directory)?;
     let sockets = read_sockets(directory);
