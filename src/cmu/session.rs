@@ -20,6 +20,7 @@ use super::arguments::descriptors::PasswordDescriptors;
 use super::arguments::key_source::KeySource;
 use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
 use super::compare::RecentUsers;
+use super::selection::SelectionGuard;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
 use crate::common::IssuedToken;
@@ -94,6 +95,8 @@ pub struct Session<'a> {
     pub(crate) asks_despite_ignore: bool,
     /// The position of the next password in each file descriptor that `-fd` has named.
     pub(crate) descriptors: PasswordDescriptors,
+    /// Holds back a script's changes after a failed `server` command.
+    pub(crate) selection: SelectionGuard,
     /// The quorum tokens that this session has obtained, each with the file that it was written to.
     pub(super) tokens: Vec<IssuedToken>,
     /// A note to show if the current command fails.
@@ -149,6 +152,7 @@ impl<'a> Session<'a> {
             on_refusal: OnRefusal::Ask,
             asks_despite_ignore: false,
             descriptors: PasswordDescriptors::default(),
+            selection: SelectionGuard::default(),
             tokens: Vec::new(),
             remark: None,
             running: None,

@@ -155,6 +155,11 @@ pub trait Console {
         None
     }
 
+    /// Returns the position of a script's last command line, counting from 1. Other consoles count no lines.
+    fn command_line_number(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns whether the last command line may be a password, so that no message may quote it.
     fn masks_line(&self) -> bool {
         false

@@ -8,6 +8,7 @@
 //! The variants `Console`, `Keys` and `Cli` stand for the three tools, in the order above. The trait [`Console`], in
 //! contrast, is the input and output of any tool.
 
+use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use tokio::runtime::Builder;
 
 use super::cloudhsm_mgmt_util::startup_failure;
 use super::error::ProgramError;
+use crate::cmu::AfterFailedSelection;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
 use crate::console::{self, Console, Verbosity};
@@ -83,7 +85,7 @@ impl Program<'_> {
             SessionOptions::default(),
             |console, testbed, (tool, site), options| {
                 let mut session = testbed.open((tool, site), console, options)?;
-                prepare(&mut session, driver, verbosity, config, &completion)?;
+                prepare(&mut session, testbed, driver, verbosity, config, &completion)?;
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
                     return Ok(Ending::Last(report_failed_start(&session, own_tool, config)));
                 }
@@ -103,9 +105,11 @@ impl Program<'_> {
     }
 }
 
-/// Gives a session what only a program has: the command log, completion, and quiet or JSON output.
+/// Gives a session what only a program has: the command log, completion, quiet or JSON output, and the policy for a
+/// failed `server` command.
 fn prepare(
     session: &mut ToolSession<'_>,
+    testbed: &Testbed,
     driver: Driver,
     verbosity: Verbosity,
     config: Option<&Path>,
@@ -116,6 +120,7 @@ fn prepare(
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
+            session.selection.policy = after_failed_selection(session.console, testbed);
 
             // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
             // address and certificates.
@@ -141,6 +146,18 @@ fn prepare(
         ToolSession::Cli(_) => {}
     }
     Ok(())
+}
+
+/// Decides what happens to a change after a failed `server` command.
+///
+/// Only piped input goes on after a failure without anybody's consent: a person sees the failure, and the author of a
+/// script who passes `--on-error` has chosen what follows it.
+fn after_failed_selection(console: &dyn Console, testbed: &Testbed) -> AfterFailedSelection {
+    let is_piped = console.reads_standard_input() && !io::stdin().is_terminal();
+    if !is_piped || testbed.arguments().on_error.is_some() {
+        return AfterFailedSelection::Change;
+    }
+    if testbed.supports_directives() { AfterFailedSelection::Warn } else { AfterFailedSelection::Refuse }
 }
 
 /// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.

@@ -5,7 +5,7 @@
 
 use super::misplaced::{self, Prompt};
 use super::{Shell, state};
-use crate::cmu::{COMMANDS, Command, Session};
+use crate::cmu::{COMMANDS, Command, SERVER_COMMAND, Session};
 use crate::command::{LookupError, split};
 use crate::console::{Console, Input, redact_complete_line, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
@@ -36,6 +36,10 @@ impl Shell for Session<'_> {
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         self.descriptors.was_read_by_command = false;
+        if is_meant_to_select_server(line) {
+            self.begin_selection();
+        }
+
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 // `COMMAND -h` becomes `help COMMAND`.
@@ -66,6 +70,9 @@ impl Shell for Session<'_> {
     fn skip_line(&mut self) {
         if let Some(line) = self.console.rejected_line() {
             self.skip_unread_password(line.expose());
+            if is_meant_to_select_server(line.expose()) {
+                self.begin_selection();
+            }
         }
         self.record("", "", Outcome::Failed);
     }
@@ -74,6 +81,17 @@ impl Shell for Session<'_> {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.disconnect();
         self.descriptors.warn_of_unread_lines();
+    }
+}
+
+/// Returns whether the line is a `server` command, or a typo for which that command is suggested, such as `server1`.
+/// `server -h` only asks for help.
+fn is_meant_to_select_server(line: &str) -> bool {
+    let Some((word, arguments)) = split(line) else { return false };
+    match COMMANDS.find(word) {
+        Ok(command) => COMMANDS.or_help(command, arguments).0.name == SERVER_COMMAND.name,
+        Err(LookupError::Nothing { nearest, .. }) => nearest == Some(SERVER_COMMAND.name),
+        Err(LookupError::Ambiguous { .. }) => false,
     }
 }
 

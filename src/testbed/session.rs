@@ -169,7 +169,7 @@ impl Testbed {
     }
 
     /// Returns the arguments of the command line, overridden by those of `#! options`.
-    pub(super) fn arguments(&self) -> SessionArguments {
+    pub(crate) fn arguments(&self) -> SessionArguments {
         self.directive_options.get().or(self.environment.arguments)
     }
 

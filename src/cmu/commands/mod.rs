@@ -44,7 +44,7 @@ mod login_hsm;
 mod logout_hsm;
 mod quit;
 mod register_quorum_pub_key;
-mod server;
+pub(super) mod server;
 mod set_attribute;
 mod set_m_value;
 mod share_key;

@@ -4,7 +4,7 @@ use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
 
-pub(super) static COMMAND: Command = Command {
+pub(crate) static COMMAND: Command = Command {
     name: "server",
     arguments: &[SERVER],
     summary: "Send commands to one server only (server mode)",
@@ -31,6 +31,7 @@ impl Action for EnterServerMode {
         // Select the server even if it is not connected: the following commands are meant for it, and must not go to
         // all the others.
         session.pinned = Some(self.number);
+        session.settle_selection();
         let mode = match session.server(self.number) {
             Some(server) if !server.is_connected() => {
                 return Err(Stop::failed(format!("{server} is not connected")));

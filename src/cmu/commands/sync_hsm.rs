@@ -85,6 +85,7 @@ impl Action for SyncHsm {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
+        session.check_selection()?;
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.

@@ -33,7 +33,7 @@ impl Change {
     ) -> Result<(), Stop> {
         let mut pending = PendingChange::new(session, self);
         let request = PreparedRequest::new(operation)?;
-        let scope = pending.start();
+        let scope = pending.start()?;
         let prepared = pending.dry_run(&scope, &request);
         pending.commit(prepared, &request)
     }
@@ -63,7 +63,7 @@ impl Change {
     ) -> Result<(), Stop> {
         let mut pending = PendingChange::new(session, self);
         let probe = PreparedRequest::new(probe)?;
-        let scope = pending.start();
+        let scope = pending.start()?;
         let probed = pending.dry_run(&scope, &probe);
         if probed.servers().is_empty() {
             return pending.finish::<O>(&ChangeOutcome::default());
@@ -115,8 +115,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     }
 
     /// Reconnects to the servers in scope, prints a heading such as `Creating User alice(CU) on 3 nodes`, and returns
-    /// the scope.
-    fn start(&mut self) -> Vec<usize> {
+    /// the scope. Fails if a script has meant the change for a server that it could not select.
+    fn start(&mut self) -> Result<Vec<usize>, Stop> {
+        self.session.check_selection()?;
         let scope = self.session.scope();
         self.session.reconnect(&scope);
 
@@ -135,7 +136,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         if is_global_mode && let Some(heading) = &self.change.heading {
             self.session.console.print(&format!("{heading} on {} nodes\n", scope.len()));
         }
-        scope
+        Ok(scope)
     }
 
     /// Does the dry run, during which the supervisor prompts the operator about failures.

@@ -328,6 +328,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         self.passwords.rejected_line.clone()
     }
 
+    fn command_line_number(&self) -> Option<usize> {
+        Some(self.command_line_number)
+    }
+
     fn masks_line(&self) -> bool {
         self.passwords.is_masked
     }

@@ -3,6 +3,7 @@
 mod commands;
 mod debug_log;
 mod exit_code;
+mod failed_selection;
 mod failing_servers;
 mod interrupt;
 mod lenient_config;

@@ -1,0 +1,130 @@
+//! After a failed `server` command, a piped script does not change servers that it has not meant.
+
+use std::fs;
+
+use testutils::cluster::{Cluster, PASSWORD};
+use testutils::environment::clean_command;
+use testutils::process::{Exited, console, program_path, run, utf8};
+
+const REFUSAL: &str = "line 2 has failed to select a server, so nothing was changed";
+
+/// Pipes these lines into the console, below a login as the CO.
+fn pipe(cluster: &Cluster, options: &[&str], lines: &str) -> Exited {
+    let mut console = console(&[utf8(&cluster.config())]);
+    run(
+        console.args(options).current_dir(cluster.path("")),
+        &format!("loginHSM CO admin {PASSWORD}\n{lines}\n"),
+    )
+}
+
+/// Returns the number of servers that have a user.
+fn copies_of(cluster: &Cluster, user: &str) -> usize {
+    cluster.play("listUsers\n").with_code(0).stdout.matches(user).count()
+}
+
+#[test]
+fn every_way_to_miss_a_server_holds_back_a_deletion() {
+    let cluster = Cluster::populated(2);
+    for failed in
+        ["server 7", "server 1 # the clone", "server1", "server $N", "server", "sevrer 1", "server\u{a0}1"]
+    {
+        let refused = pipe(&cluster, &[], &format!("{failed}\ndeleteUser CU bob\nlistUsers")).with_code(1);
+        assert!(
+            refused.stderr.contains(&format!("stdin:3: deleteUser failed: {REFUSAL}")),
+            "{}",
+            refused.stderr
+        );
+        assert_eq!(refused.stdout.matches("Number of users found").count(), 2, "{failed}");
+    }
+
+    let login = format!("loginHSM CO admin {PASSWORD}\n");
+    let latin_1 = [login.as_bytes(), b"server 1 # cl\xf4ne\ndeleteUser CU bob\n"].concat();
+    fs::write(cluster.path("script"), latin_1).unwrap();
+    let mut shell = clean_command("sh");
+    shell.args(["-c", r#""$0" "$1" < script"#]).args([program_path("cloudhsm_mgmt_util"), cluster.config()]);
+    assert!(run(shell.current_dir(cluster.path("")), "").with_code(1).stderr.contains(REFUSAL));
+
+    assert_eq!(copies_of(&cluster, "bob"), 2);
+}
+
+#[test]
+fn a_refused_change_consumes_its_answers() {
+    let cluster = Cluster::populated(2);
+    for change in [
+        "createUser CU dave -hpswd\nsecret123\nsecret123\ny",
+        "changePswd CU bob secret123\ny",
+        "shareKey 6 bob 1\ny",
+        "shareKey 6 4 1\ny",
+        "setAttribute 6 3 renamed\ny",
+        "setMValue 3 2\ny",
+        "closeSessions CU bob",
+        "getToken 3 admin token",
+        "approveToken approval",
+        "delToken -all",
+    ] {
+        let refused =
+            pipe(&cluster, &[], &format!("server 7\n{change}\nloginHSM CU bob {PASSWORD}")).with_code(1);
+        let failures: Vec<_> = refused.stderr.lines().filter(|line| line.starts_with("stdin:")).collect();
+        assert!(matches!(failures[..], [_, last] if last.ends_with(REFUSAL)), "{change}: {}", refused.stderr);
+        assert_eq!(refused.stdout.matches("loginHSM success").count(), 4, "{}", refused.stdout);
+    }
+}
+
+#[test]
+fn nothing_goes_to_the_server_that_was_selected_before() {
+    let cluster = Cluster::populated(2);
+    pipe(&cluster, &[], "server 1\ndeleteUser CU bob").with_code(0);
+    for change in ["syncUser bob 1", "syncKey 6 1", "syncHSM 1\ny", "deleteUser CU bob"] {
+        let log = pipe(&cluster, &[], &format!("server 0\nserver 7\n{change}")).with_code(1).stderr;
+        assert!(log.contains("line 3 has failed to select a server"), "{change}: {log}");
+        assert_eq!(copies_of(&cluster, "bob"), 1, "{change}");
+    }
+}
+
+#[test]
+fn changes_go_on_if_the_script_says_where_or_that_they_should() {
+    let cluster = Cluster::populated(2);
+    let relogin = format!("#! options --on-error continue\nloginHSM CO admin {PASSWORD}\nserver 7");
+    for (index, (options, lines, copies)) in [
+        (&[][..], "server 7\nexit", 2),
+        (&[], "server 7\nserver 1", 1),
+        (&[], "server -h\nxyzzy", 2),
+        (&["--on-error", "continue"], "server 7", 2),
+        (&[], &relogin, 2),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let log = pipe(&cluster, options, &format!("{lines}\ncreateUser CU new{index} secret123\ny")).stderr;
+        assert!(!log.contains("select a server"), "{lines}: {log}");
+        assert_eq!(copies_of(&cluster, &format!("new{index}")), copies, "{lines}");
+    }
+}
+
+#[test]
+fn a_test_cluster_makes_the_change_and_warns() {
+    let script = "loginHSM CO admin password1\nserver 7\ndeleteUser CU alice\n";
+    let played = run(
+        &mut console(&["--dev", "2", "--setup", "/dev/null"]),
+        &format!("#! setup createUser CU alice secret123\n{script}"),
+    );
+    let played = played.with_code(1);
+    assert_eq!(played.stdout.matches("deleteUser success").count(), 2, "{}", played.stdout);
+    let warning = "stdin:4: warning: line 3 has failed to select a server, so a lasting cluster would refuse";
+    assert!(played.stderr.contains(warning), "{}", played.stderr);
+}
+
+#[test]
+fn a_recording_can_show_the_error_and_the_change() {
+    let cluster = Cluster::populated(1);
+    let play = |subcommand: &str, name: &str, text: &str| {
+        let file = cluster.scratch_file(name);
+        fs::write(&file, text).unwrap();
+        let mut console = console(&[subcommand, "--config", utf8(&cluster.config()), &file]);
+        run(console.env("ADMIN", PASSWORD), "").with_code(0).stdout
+    };
+    let recorded =
+        play("record", "script.txt", "loginHSM CO admin -env ADMIN\nserver 7\ncloseSessions CU bob\n");
+    assert!(recorded.contains("closeSessions success"), "{recorded}");
+    play("check", "shown.transcript", &recorded);
+}
