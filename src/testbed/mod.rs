@@ -92,9 +92,9 @@ pub struct Testbed {
     directive_options: Cell<SessionArguments>,
     accounts: RefCell<setup::Accounts>,
     setup_file: Cell<setup::FileState>,
-    /// The policy for the files that commands write. On a test cluster, a key file that the user already had is copied
-    /// to another name before a command overwrites it.
-    protection: Protection,
+    /// The policy for the files that commands write. On a test cluster and under `hsmd exec`, a key file that the user
+    /// already had is copied to another name before a command overwrites it.
+    pub(crate) protection: Protection,
 }
 
 impl Testbed {
@@ -119,7 +119,7 @@ impl Testbed {
             directive_options: Cell::default(),
             accounts: RefCell::default(),
             setup_file: Cell::default(),
-            protection: Protection::default(),
+            protection: start::protection_from_env(),
         }
     }
 

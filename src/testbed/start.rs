@@ -185,20 +185,13 @@ impl Testbed {
     /// directory of its test cluster.
     #[must_use]
     pub fn configured(config: &Path, dials: Vec<Dial>) -> Self {
-        let test_directory =
-            env::var_os(CLUSTER_VARIABLE).and_then(|directory| Path::new(&directory).canonicalize().ok());
-        let config = config.canonicalize().unwrap_or_default();
-        let directory = test_directory.filter(|directory| config.parent() == Some(directory));
+        let directory = test_directory_of(config);
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut testbed = Self::existing(dials);
         // If no test cluster is named, the next run finds the same HSMs, with the keys that they have now.
         if env::var_os(CLUSTER_VARIABLE).is_none() {
             testbed.origins = Origins::new(NextRun::SameCluster);
         }
-        // The keys of a temporary cluster end with it, so a key file that is older than the cluster is copied before a
-        // command overwrites it.
-        let temporary = directory.as_deref().and_then(temporary_parent);
-        testbed.protection = temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default();
         // Directives need an injector of faults for every server of the configuration.
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= testbed.dials.len()) {
             testbed.injectors = injectors.into();
@@ -269,6 +262,26 @@ impl Testbed {
         testbed.dev = Some(dev);
         Ok(testbed)
     }
+}
+
+/// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if the configuration file lies in that directory.
+fn test_directory_of(config: &Path) -> Option<PathBuf> {
+    let config = config.canonicalize().ok()?;
+    test_directory().filter(|directory| config.parent() == Some(directory))
+}
+
+fn test_directory() -> Option<PathBuf> {
+    Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()
+}
+
+/// Returns the policy for files that the environment calls for.
+///
+/// Under `hsmd exec`, the cluster's keys end with the run, so a key file that is older than the cluster is copied before
+/// a command overwrites it. Any configuration may lead to that cluster, so the policy does not depend on the file.
+pub(super) fn protection_from_env() -> Protection {
+    let directory = test_directory();
+    let temporary = directory.as_deref().and_then(temporary_parent);
+    temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default()
 }
 
 /// Protects the key files that exist now. The timestamp of a kept cluster's directory would not do, because the user

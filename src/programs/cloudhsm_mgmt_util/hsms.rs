@@ -158,7 +158,8 @@ impl Hsms {
         match &self.source {
             Source::Configured(config) => {
                 let testbed = config.testbed();
-                let protection = if testbed.is_temporary() { overlay() } else { Ok(Protection::default()) };
+                let protection =
+                    if testbed.is_temporary() { overlay() } else { Ok(testbed.protection.clone()) };
                 protection
                     .and_then(|protection| protection.also_reading_from(directory).apply(|| work(testbed)))
             }

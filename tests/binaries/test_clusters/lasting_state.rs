@@ -151,3 +151,29 @@ fn a_file_that_is_both_named_and_found_runs_once() {
         assert_eq!(checked.with_code(0).stdout, summary, "{arguments}");
     }
 }
+
+#[test]
+fn an_export_under_exec_keeps_an_older_key_file_whichever_configuration_is_read() {
+    let prepare = r#"
+        printf 'createUser CU app password1\nloginHSM CU app password1\ngenSymKey -t 31 -s 32 -l k\n' > setup.txt
+        printf '#! tool key_mgmt_util\nloginHSM -u CU -s app -env APP\nexSymKey -k 6 -w 7 -out old.key\n' > export.txt
+        echo genSymKey -t 31 -s 32 -l wrapping >> setup.txt
+        export APP=password1
+        echo precious > old.key
+        touch -d yesterday old.key"#;
+    for export in [
+        "tail -n 2 export.txt | key_mgmt_util copy.cfg",
+        "cloudhsm_mgmt_util copy.cfg copy.cfg -f export.txt",
+        "cloudhsm_mgmt_util record --config copy.cfg export.txt",
+    ] {
+        let printed = shell(
+            &[],
+            &format!(
+                r#"{prepare}
+                hsmd exec --nodes 1 --setup setup.txt -- sh -ec 'cp "$CLOUDHSM_CONSOLE_CONFIG" copy.cfg; {export}' >&2
+                wc -c < old.key; cat old-old.key"#
+            ),
+        );
+        assert_eq!(printed.stdout, "32\nprecious\n", "{export}");
+    }
+}
