@@ -4,7 +4,7 @@
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
 use super::misplaced::{self, Prompt};
-use super::{Shell, state};
+use super::{Shell, is_failure, state};
 use crate::cmu::{COMMANDS, Command, SERVER_COMMAND, Session};
 use crate::command::{LookupError, split};
 use crate::console::{Console, Input, redact_complete_line, redact_every_word};
@@ -25,6 +25,7 @@ impl Shell for Session<'_> {
     }
 
     fn begin(&mut self) {
+        self.descriptors.has_just_failed = false;
         Session::begin(self);
     }
 
@@ -64,6 +65,7 @@ impl Shell for Session<'_> {
     }
 
     fn take_result(&mut self, outcome: Outcome) -> CommandResult {
+        self.descriptors.has_just_failed = is_failure(outcome);
         self.result.finish(outcome)
     }
 

@@ -14,6 +14,9 @@ pub(crate) struct PasswordDescriptors {
     by_number: BTreeMap<u32, Progress>,
     /// Whether the current command has tried to read a line from a descriptor.
     pub(crate) was_read_by_command: bool,
+    /// Whether a command has failed, and no prompt has followed. At the end of a session, this means that the failure
+    /// has stopped the script.
+    pub(crate) has_just_failed: bool,
 }
 
 /// What a session has read from one descriptor.
@@ -35,15 +38,24 @@ impl PasswordDescriptors {
     /// probably meant for later sessions, as in a shell loop. This function warns that those sessions start over.
     pub(crate) fn warn_of_unread_lines(&self) {
         for (number, progress) in &self.by_number {
-            if progress.has_given_new_password && has_text_below(*number, progress.lines_read) {
-                // `Console::warn` would take the `<` for the start of a placeholder, and remove it at a terminal.
-                report(&format!(
-                    "The file of -fd {number} has unread lines, but every session starts at its first line."
-                ));
-                report(&format!(
-                    "In a shell loop, put a pipe around the whole loop: done {number}< <(cat FILE)"
-                ));
+            if !progress.has_given_new_password || !has_text_below(*number, progress.lines_read) {
+                continue;
             }
+
+            // `Console::warn` would take the `<` for the start of a placeholder, and remove it at a terminal.
+            report(&format!(
+                "The file of -fd {number} has unread lines, but every session starts at its first line."
+            ));
+            // If a failure has stopped the script, the unread lines may be meant for its remaining commands.
+            if self.has_just_failed {
+                continue;
+            }
+            // A pipe around the loop would not do. A session that fails at startup reads no line, so the next user
+            // would get that session's password.
+            report(&format!(
+                "In a shell loop, let the shell read the file, with Unix line endings: IFS= read -r NEW <&{number}"
+            ));
+            report("Then pass the line in a variable: NEW=$NEW cloudhsm_mgmt_util … -env NEW");
         }
     }
 }

@@ -6,6 +6,8 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, program_path, run};
 
+use crate::hints::followed_hints::between;
+
 /// Runs a line of bash in the cluster's directory, where `console` starts the console with `--yes`.
 fn bash(cluster: &Cluster, line: &str) -> Exited {
     let mut shell = clean_command("bash");
@@ -98,8 +100,25 @@ fn a_shell_loop_over_a_regular_file_is_warned_and_told_the_way_out() {
 
     let warnings = create("alice bob", "done 3< FILE");
     assert_eq!(warnings.matches("has unread lines").count(), 2, "{warnings}");
-    assert_eq!(create("carol dave", warnings.rsplit_once("loop: ").unwrap().1), "");
-    cluster.play("loginHSM CU bob first123\nloginHSM CU dave second123\n").with_code(0);
+    cluster.play("loginHSM CU bob first123\n").with_code(0);
+
+    // The advice holds even if a turn fails at startup, as that for carol does.
+    let read = between(&warnings, "Unix line endings: ", "\n");
+    let pass = between(&warnings, "in a variable: ", "\n").replace("cloudhsm_mgmt_util", "console");
+    let commands = format!("$option -c 'loginHSM CO admin {CO_PASSWORD}' -c \"createUser CU $name");
+    let pass = pass.replace('…', &commands);
+    bash(
+        &cluster,
+        &format!("option=--unknown; for name in carol dave; do {read}; {pass}\"; option=; done 3< FILE"),
+    )
+    .with_code(0);
+    cluster.play("loginHSM CU dave second123\n").with_code(0);
+
+    write_script(&cluster, "createUser CU gina -fd 3\nxyzzy");
+    let stopped = bash(&cluster, "console -f script 3< FILE").with_code(1).stderr;
+    assert!(stopped.contains("has unread lines") && !stopped.contains("shell loop"), "{stopped}");
+    let continued = bash(&cluster, "console --on-error continue -f script 3< FILE").with_code(1).stderr;
+    assert!(continued.contains("shell loop"), "{continued}");
 
     assert_eq!(bash(&cluster, "console -c 'loginHSM CU bob -fd 3' 3< FILE").with_code(0).stderr, "");
     fs::write(cluster.path("FILE"), "first123\n\n \r\n").unwrap();
