@@ -9,6 +9,7 @@ pub mod configure;
 #[cfg(feature = "service")]
 pub mod configure_component;
 mod error;
+mod exec_config;
 mod help;
 #[cfg(feature = "service")]
 mod hsmd;

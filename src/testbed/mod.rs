@@ -59,6 +59,7 @@ pub use piped::{Driver, Piped};
 pub use session::Site;
 pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
+pub(crate) use start::test_directory_of;
 pub use start::{ClusterPlan, Preparation, Storage};
 
 /// The cluster that sessions connect to, and its optional clone.

@@ -265,7 +265,7 @@ impl Testbed {
 }
 
 /// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if the configuration file lies in that directory.
-fn test_directory_of(config: &Path) -> Option<PathBuf> {
+pub(crate) fn test_directory_of(config: &Path) -> Option<PathBuf> {
     let config = config.canonicalize().ok()?;
     test_directory().filter(|directory| config.parent() == Some(directory))
 }

@@ -20,6 +20,7 @@ use crate::configure::{CONSOLE_FILE, exec_advice};
 use crate::console::{self, LineRules, Lines, Output, Verbosity, is_remark};
 use crate::generate::Artifact;
 use crate::programs::error::ProgramError;
+use crate::programs::exec_config::ExecConfig;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use crate::programs::{help, usage, with_manual};
 use crate::sanitize::shell_argument;
@@ -224,7 +225,9 @@ impl Arguments {
 /// error explains how to run it.
 pub(super) fn parse() -> Arguments {
     let words = with_bare_dev(arguments(secret));
-    match usage::parse::<Arguments>(Tool::Console, &words) {
+    let parsed =
+        usage::parse(Tool::Console, &words).or_else(|error| with_implied_config(&words).ok_or(error));
+    match parsed {
         // A syntax check takes scripts in place of CONFIG.
         Ok(arguments) if arguments.syntax_check => Arguments { words, ..arguments },
         Ok(arguments) => {
@@ -276,6 +279,16 @@ pub(super) fn parse() -> Arguments {
         }
         Err(error) => console::exit_with_usage(super::PROGRAM, &error),
     }
+}
+
+/// Parses a command line that lacks nothing but CONFIG, as if it named the installed file. That is allowed only if the
+/// test cluster of `hsmd exec` takes that file's place.
+fn with_implied_config(words: &[OsString]) -> Option<Arguments> {
+    ExecConfig::for_console(Path::new(CONSOLE_FILE))?;
+    let (program, given) = words.split_first()?;
+    let completed = [&[program.clone(), CONSOLE_FILE.into()], given].concat();
+    // After CONFIG, the name of a subcommand would be parsed as another file.
+    Arguments::try_parse_from(completed).ok().filter(|arguments| arguments.config.len() == 1)
 }
 
 /// If the unknown option is one that many other programs have, such as `-v`, replaces clap's tip with this program's

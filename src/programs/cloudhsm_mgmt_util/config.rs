@@ -12,6 +12,7 @@ use crate::cmu::Session;
 use crate::configure::{advice, bypass_warning};
 use crate::console;
 use crate::programs::error::ProgramError;
+use crate::programs::exec_config::ExecConfig;
 use crate::testbed::Testbed;
 
 /// One or more configuration files, such as those of a cluster and its clone.
@@ -43,6 +44,24 @@ impl ConfigFiles {
             console::warn(PROGRAM, config.warnings());
             files.push((path.clone(), config));
         }
+        Self::merge(files, discovery_limits).map(Some)
+    }
+
+    /// Loads the files of a session as [`load`](Self::load) does, unless the test cluster of `hsmd exec` takes their
+    /// place.
+    pub(super) fn load_for_session(
+        paths: &[PathBuf],
+        discovery_limits: Option<Limits>,
+    ) -> Result<Option<Self>, ProgramError> {
+        if let [only] = paths
+            && let Some(ExecConfig { path, config }) = ExecConfig::for_console(only)
+        {
+            return Self::merge(vec![(path, config)], discovery_limits).map(Some);
+        }
+        Self::load(paths, discovery_limits)
+    }
+
+    fn merge(files: Vec<(PathBuf, Config)>, discovery_limits: Option<Limits>) -> Result<Self, ProgramError> {
         let mut merged = Config::of(files.iter().flat_map(|(_, config)| config.entries()).cloned());
         if let Some(limits) = discovery_limits {
             let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -54,7 +73,7 @@ impl ConfigFiles {
         if let Some(warning) = bypass_warning(&loaded.names(), loaded.merged.servers()) {
             console::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
         }
-        Ok(Some(loaded))
+        Ok(loaded)
     }
 
     /// Returns the path of the file, unless there are several.

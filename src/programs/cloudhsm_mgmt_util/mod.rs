@@ -81,7 +81,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
 
     // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
-    let files = ConfigFiles::load(&arguments.config, discovery_limits)?;
+    let files = ConfigFiles::load_for_session(&arguments.config, discovery_limits)?;
     let testbed = match &files {
         Some(files) => files.testbed(),
         // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.

@@ -20,6 +20,7 @@ use tokio::runtime::Builder;
 
 use self::error::KeyToolError;
 use super::error::exit;
+use super::exec_config::ExecConfig;
 use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
 use super::usage;
@@ -237,7 +238,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         driver: if is_at_terminal { Driver::Person } else { Driver::Script },
         verbosity: Verbosity::Normal,
         arguments: session,
-        config,
+        config: config.map(|named| console_config.as_ref().map_or(named, |(used, _)| used)),
         script: if let Source::File(path) = &source { Some(path) } else { None },
         completion: CompletionData::default(),
     };
@@ -345,17 +346,8 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
         announce_dev_cluster(&testbed, arguments.dev.dev_dir.as_deref());
         return Ok(Target { testbed, minimum_nodes: 1, console_config: None });
     }
-    let is_default = config.is_none();
 
-    let path = config.unwrap_or(Path::new(DEFAULT_CONFIG));
-    let config =
-        KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
-    tracing::debug!(?path, "configuration");
-    console::warn(PROGRAM, config.warnings());
-    if is_default {
-        console::warn(PROGRAM, other_cluster_warning(&config).as_slice());
-    }
-
+    let (path, config) = load_config(config)?;
     let dials: Vec<Dial> = match &config {
         KeyConfig::Client(client) => {
             let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -368,11 +360,29 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
     let minimum_nodes = config.minimum_nodes();
     let console_config = match config {
         KeyConfig::Client(_) => None,
-        KeyConfig::Console(config) => Some((path.to_owned(), config)),
+        KeyConfig::Console(config) => Some((path.clone(), config)),
     };
-    let mut testbed = Testbed::configured(path, dials);
+    let mut testbed = Testbed::configured(&path, dials);
     testbed.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
     Ok(Target { testbed, minimum_nodes, console_config })
+}
+
+/// Loads the named file or the default one, unless the test cluster of `hsmd exec` takes its place. Returns the path of
+/// the file that is used, and its contents.
+fn load_config(named: Option<&Path>) -> Result<(PathBuf, KeyConfig), KeyToolError> {
+    let path = named.unwrap_or(Path::new(DEFAULT_CONFIG));
+    if let Some(ExecConfig { path, config }) = ExecConfig::for_key_tool(path) {
+        return Ok((path, KeyConfig::Console(config)));
+    }
+
+    let config =
+        KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
+    tracing::debug!(?path, "configuration");
+    console::warn(PROGRAM, config.warnings());
+    if named.is_none() {
+        console::warn(PROGRAM, other_cluster_warning(&config).as_slice());
+    }
+    Ok((path.to_owned(), config))
 }
 
 /// If this program has started the development cluster itself, reports the cluster's size and how it gets its users.

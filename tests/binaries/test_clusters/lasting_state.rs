@@ -53,15 +53,16 @@ fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
 #[test]
 fn the_hint_of_a_tool_under_exec_works_in_the_outer_shell() {
     needs!("unshare");
-    let template =
-        &format!("cp {} /opt/cloudhsm/etc", quoted(fs::canonicalize("config/cloudhsm_client.cfg").unwrap()));
+    let template = quoted(fs::canonicalize("config/cloudhsm_client.cfg").unwrap());
+    let configured = r#"cd /opt/cloudhsm/etc; cp "$DIR/cloudhsm_mgmt_util.cfg" ."#;
+    let with_template = &format!("{configured}; cp {template} .");
     for (installation, tool, arguments) in [
-        (":", "cloudhsm_mgmt_util", "-c listUsers"),
-        (":", "key_mgmt_util", "singlecmd listUsers"),
-        (template, "key_mgmt_util", "singlecmd listUsers"),
+        (configured, "cloudhsm_mgmt_util", "-c listUsers"),
+        (configured, "key_mgmt_util", "singlecmd listUsers"),
+        (with_template, "key_mgmt_util", "singlecmd listUsers"),
     ] {
         let log = with_installation(&format!("{installation}; ! hsmd exec -- {tool} {arguments}")).stderr;
-        assert_eq!(log.contains("%%HSM_IP_ADDRESS%%"), installation == template, "{log}");
+        assert_eq!(log.contains("%%HSM_IP_ADDRESS%%"), installation == with_template, "{log}");
 
         let advised = between(&log, "has that variable: ", "\n").replace('…', arguments);
         assert!(with_installation(&format!("{installation}; {advised}")).stdout.contains("app_user"));

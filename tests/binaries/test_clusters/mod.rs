@@ -1,5 +1,6 @@
 //! The clusters of `--dev` and `hsmd exec`, with their setups, directives and faults.
 
+mod aws_scripts;
 mod dev;
 mod dev_dir_copies;
 mod disabled_servers;
