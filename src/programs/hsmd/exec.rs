@@ -24,7 +24,7 @@ const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
 
 /// The help text that lists the program's environment variables.
 pub(super) const VARIABLES: &str = "\
-Without --setup, the setup is: createUser CU app password1
+Without --setup or --no-setup, the setup is: createUser CU app password1
 
 The program's environment:
   PKCS11_MODULE_PATH        the PKCS #11 library
@@ -52,6 +52,9 @@ pub(super) struct Exec {
     report: Scope,
     #[command(flatten)]
     preparation: Preparation,
+    /// Leave the cluster unactivated and without a crypto user, for a program that activates it
+    #[arg(long, conflicts_with_all = ["setup", "clone"])]
+    no_setup: bool,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
     command: Vec<String>,
@@ -59,24 +62,31 @@ pub(super) struct Exec {
 
 /// Runs a program, and exits with its exit code.
 pub(super) fn exec(
-    Exec { nodes, net, kind, report: scope, preparation, command }: Exec,
+    Exec { nodes, net, kind, report: scope, preparation, no_setup, command }: Exec,
 ) -> Result<(), HsmdError> {
     let (program, arguments) = command.split_first().ok_or(HsmdError::NoProgram)?;
-    let setup = preparation.read_setup()?.unwrap_or_else(|| Setup::of(DEFAULT_SETUP));
+    let setup = match preparation.read_setup()? {
+        None if !no_setup => Some(Setup::of(DEFAULT_SETUP)),
+        given => given,
+    };
     let mut supervisor = Supervisor::start()?;
 
     // The HSMs count here the requests that AWS CloudHSM would have rejected.
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let testbed = Testbed::start_at(net, plan, Some(&setup), &preparation)?;
+    let testbed = Testbed::start_at(net, plan, setup.as_ref(), &preparation)?;
     warn_if_exposed(&testbed);
 
     let mut child = Command::new(program);
     // The last variable is `CLOUDHSM_CLUSTER_DIR`.
     let environment @ [.., (_, cluster_directory)] = &testbed.environment()?;
     let client_report = ClientReport::create(cluster_directory)?;
-    child.args(arguments).envs(environment.clone()).env("CLOUDHSM_ROLE", "crypto-user");
+    child.args(arguments).envs(environment.clone());
+    match setup {
+        Some(_) => child.env("CLOUDHSM_ROLE", "crypto-user"),
+        None => child.env_remove("CLOUDHSM_ROLE"),
+    };
     match testbed.pin() {
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
         None => child.env_remove("CLOUDHSM_PIN"),

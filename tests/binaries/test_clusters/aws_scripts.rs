@@ -4,7 +4,7 @@ use std::{env, fs};
 
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::{Exited, program_path, run};
+use testutils::process::{Exited, hsmd, program_path, run};
 
 /// Installs the programs and the templates in a private `/opt`, as a package does.
 const INSTALL: &str = r#"
@@ -108,4 +108,44 @@ fn everything_else_keeps_its_error() {
         assert!(failed.stderr.contains(error) && failed.stdout.is_empty(), "{script}: {}", failed.stderr);
     }
     assert!(with_package(installed, "").with_code(2).stderr.contains(placeholder));
+}
+
+const ACTIVATION: &str = r#"
+set timeout $env(TEST_WAIT_SECONDS)
+spawn /opt/cloudhsm/bin/cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg
+foreach {prompt line} {
+    aws-cloudhsm> enable_e2e
+    aws-cloudhsm> {loginHSM PRECO admin password}
+    aws-cloudhsm> {changePswd PRECO admin co12345}
+    (y/n)? y
+    aws-cloudhsm> logoutHSM
+    aws-cloudhsm> {loginHSM CO admin co12345}
+    aws-cloudhsm> quit
+} {
+    expect -exact $prompt { send "$line\r" } default { exit 1 }
+}
+expect eof
+"#;
+
+#[test]
+fn without_a_setup_an_expect_script_activates_the_cluster() {
+    needs!("expect", "unshare");
+    let shown = with_package("hsmd exec --no-setup -- expect script", ACTIVATION).with_code(0).stdout;
+    assert_eq!(shown.matches("changePswd success").count(), 2, "{shown}");
+    assert_eq!(shown.matches("loginHSM success").count(), 4, "{shown}");
+    let (banner, _) = shown.split_once("aws-cloudhsm>").unwrap();
+    assert!(!banner.contains("hsmd") && !banner.contains("warning"), "{banner}");
+}
+
+#[test]
+fn without_a_setup_there_is_no_crypto_user_and_no_clone() {
+    let mut exec =
+        hsmd(&["exec", "--no-setup", "--", "sh", "-c", "echo ${CLOUDHSM_PIN-no} ${CLOUDHSM_ROLE-no}"]);
+    exec.env("CLOUDHSM_PIN", "outer:password1").env("CLOUDHSM_ROLE", "admin");
+    assert_eq!(run(&mut exec, "").with_code(0).stdout, "no no\n");
+
+    for option in ["--setup=/dev/null", "--clone=1"] {
+        let refused = run(&mut hsmd(&["exec", "--no-setup", option, "--", "true"]), "").with_code(2);
+        assert!(refused.stderr.contains("cannot be used with"), "{}", refused.stderr);
+    }
 }
