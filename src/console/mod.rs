@@ -42,12 +42,12 @@ pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
 pub use opening::{Lines, Output, is_at_terminal, open, open_for, open_split};
-pub(crate) use opening::{open_for_command, open_quiet};
+pub(crate) use opening::{open_for_command, open_script, script_of};
 pub(crate) use redaction::{
     DASHES, PASSWORD_WORDS, is_password_flag, redact_complete_line, redact_every_word, redact_unknown_words,
 };
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
-pub(crate) use script::{MissingPassword, NOT_A_PASSWORD};
+pub(crate) use script::{MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source};
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage};
@@ -277,7 +277,7 @@ pub trait Console {
     /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
-    /// Tells a terminal that this is a test cluster, whose directives it then completes.
+    /// Tells the console that this is a test cluster. A terminal then completes its directives.
     fn support_directives(&mut self, _support: DirectiveSupport) {}
 
     /// Names the directives of a test cluster after the output of `help`. Only a terminal does this.

@@ -6,11 +6,11 @@ use std::path::Path;
 use clap::ValueEnum;
 use client::interrupt::Interrupt;
 
-use super::script::{EchoedBy, Format, Origin, Script};
+use super::script::{EchoedBy, Format, Origin, Script, Source, open_file};
 use super::signals::SignalWatch;
 use super::stream::standard_output;
 use super::terminal::Terminal;
-use super::{Console, Language, Redact};
+use super::{Console, Language, Redact, Verbosity};
 
 /// The source of command lines.
 pub enum Lines {
@@ -28,9 +28,7 @@ impl Lines {
     ///
     /// Fails if the file cannot be opened, or is too large.
     pub fn of_file(path: &Path) -> io::Result<Self> {
-        let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
-        files::reserve_for_script(path);
-        Ok(Self::Named { name: path.display().to_string(), lines: Box::new(file) })
+        Ok(Self::Named { name: path.display().to_string(), lines: open_file(path)? })
     }
 
     /// Returns a script that reads these lines, and discards its output until it is given a writer.
@@ -43,6 +41,14 @@ impl Lines {
             .named(origin)
             .skipping_answers(language.is_answer)
     }
+}
+
+/// Returns a script that reads these sources in turn, and discards its output until it is given a writer.
+pub(crate) fn script_of(sources: Vec<Source>, language: &Language) -> Script<Box<dyn Read>, io::Sink> {
+    let no_input: Box<dyn Read> = Box::new(io::empty());
+    Script::new(no_input, io::sink(), language.redact, EchoedBy::Console)
+        .reading(sources)
+        .skipping_answers(language.is_answer)
 }
 
 /// The format of standard output: the session's text, or one JSON line for each command.
@@ -74,27 +80,24 @@ pub fn open_for(
 ) -> io::Result<Box<dyn Console>> {
     match (lines, output) {
         (Lines::Stdin, Output::Text) => open(language, interrupt, history),
-        (lines, Output::Text) => open_script(lines, Format::Text, &language, interrupt),
-        (lines, Output::Json) => open_script(lines, Format::Json(String::new()), &language, interrupt),
+        (lines, output) => open_script(lines.into_script(&language), output, Verbosity::Normal, interrupt),
     }
 }
 
-/// Opens a script that prints only its commands' text, without prompts and without the echo of its lines.
-pub(crate) fn open_quiet(
-    lines: Lines,
-    language: &Language,
+/// Opens the console for a script. If it is quiet, it prints only its commands' text, without prompts and without the
+/// echo of its lines.
+pub(crate) fn open_script(
+    script: Script<Box<dyn Read>, io::Sink>,
+    output: Output,
+    verbosity: Verbosity,
     interrupt: &Interrupt,
 ) -> io::Result<Box<dyn Console>> {
-    open_script(lines, Format::Quiet, language, interrupt)
-}
-
-fn open_script(
-    lines: Lines,
-    format: Format,
-    language: &Language,
-    interrupt: &Interrupt,
-) -> io::Result<Box<dyn Console>> {
-    on_standard_output(lines.into_script(language), format, interrupt)
+    let format = match (output, verbosity) {
+        (Output::Text, Verbosity::Normal) => Format::Text,
+        (Output::Text, Verbosity::Quiet) => Format::Quiet,
+        (Output::Json, _) => Format::Json(String::new()),
+    };
+    on_standard_output(script, format, interrupt)
 }
 
 /// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if

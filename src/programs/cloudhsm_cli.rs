@@ -154,7 +154,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         verbosity: Verbosity::Normal,
         arguments: with_env(PROGRAM, arguments.session),
         config: None,
-        script: None,
+        script_directory: console::ScriptDirectory::default(),
         completion: CompletionData::default(),
     };
 

@@ -21,7 +21,7 @@ use super::error::ProgramError;
 use crate::cmu::AfterFailedSelection;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
-use crate::console::{self, Console, Verbosity};
+use crate::console::{self, Console, ScriptDirectory, Verbosity};
 use crate::shell::{Tool, code};
 use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
 
@@ -38,8 +38,8 @@ pub(super) struct Program<'a> {
     pub(super) arguments: SessionArguments,
     /// The configuration file of `cloudhsm_mgmt_util` or `key_mgmt_util`, for the command log and for advice.
     pub(super) config: Option<&'a Path>,
-    /// The file of commands, unless they come from elsewhere.
-    pub(super) script: Option<&'a Path>,
+    /// The directory of the file of commands. It is empty if the commands come from elsewhere.
+    pub(super) script_directory: ScriptDirectory,
     /// The data with which Tab completes the commands of `cloudhsm_mgmt_util`.
     pub(super) completion: CompletionData,
 }
@@ -69,13 +69,13 @@ impl Program<'_> {
             verbosity,
             arguments,
             config,
-            script,
+            script_directory,
             completion,
         } = self;
 
         testbed.environment.arguments = arguments;
         testbed.environment.interrupt = interrupt.clone();
-        testbed.environment.directory = script.and_then(Path::parent).map(Path::to_owned).unwrap_or_default();
+        testbed.environment.directory = script_directory;
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
         // `site` is the cluster that a directive has chosen for that session, if any: the original or its clone.

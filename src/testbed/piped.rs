@@ -118,6 +118,7 @@ impl Piped {
                 summary: help::summary(),
                 complete: Rc::new(move |text| help::complete(text, servers())),
                 has_failed: Rc::clone(&listener.has_failed),
+                is_session_start: Directive::is_session_start,
             });
         }
         Self(listener)

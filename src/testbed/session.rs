@@ -8,7 +8,6 @@
 //!
 //! A parameter named `console` is the input and output of a session of any tool.
 
-use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -16,7 +15,7 @@ use std::sync::atomic::AtomicU64;
 use tokio::runtime::Builder;
 
 use super::{SessionArguments, SessionOptions, Testbed, TestbedError};
-use crate::console::{self, Console};
+use crate::console::{self, Console, ScriptDirectory};
 use crate::outcome::Outcome;
 use crate::shell::{self, Shell, Tool, Unreachable};
 use crate::{cli, cmu, kmu};
@@ -56,7 +55,7 @@ pub(crate) struct Environment {
     /// The cluster for commands of `cloudhsm-cli` that name none, and for the other tools' sessions that name no site.
     pub(crate) cluster_id: Option<String>,
     /// The directory of the script or transcript, to which `#! setup-file` is relative.
-    pub(crate) directory: PathBuf,
+    pub(crate) directory: ScriptDirectory,
 }
 
 /// How a session of `cloudhsm-cli` uses the environment variable `CLOUDHSM_PIN`, which has the form `NAME:PASSWORD`.

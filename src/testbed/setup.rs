@@ -138,7 +138,7 @@ impl Testbed {
         match self.setup_file.get() {
             FileState::Running => Err(TestbedError::NestedSetup),
             FileState::None if self.dev.is_some() => {
-                Setup::read(&Setup::locate(path, &self.environment.directory))?.run(self)
+                Setup::read(&Setup::locate(path, &self.environment.directory.get()))?.run(self)
             }
             FileState::None | FileState::Replaced => Ok(()),
         }

@@ -21,6 +21,7 @@ fn a_person_is_prompted_once_and_without_echo() {
         (format!("tool {LOGIN} -c '# Next' -c listUsers | cat"), 1, "app_user"),
         (format!("tool {LOGIN} -c listUsers --output json"), 1, "app_user"),
         (format!("tool {LOGIN} -c 'createUser CU bob -hpswd' -c y"), 3, "createUser success"),
+        (format!("tool {LOGIN} -f <(printf 'deleteUser CU alice\\n')"), 1, "deleteUser success"),
         ("tool -f <(printf 'loginHSM CO admin -hpswd\\nlistUsers\\n')".to_owned(), 1, "app_user"),
     ] {
         let mut session = start(&command);

@@ -8,6 +8,7 @@ mod file;
 mod input;
 mod output;
 mod passwords;
+mod sources;
 
 use std::collections::VecDeque;
 use std::io::{self, BufReader, IsTerminal, Write};
@@ -18,7 +19,7 @@ use super::line::{RawLine, is_directive, starts_with_hash};
 use super::line_rules::is_spaced_comment;
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
-use super::{Console, Input, IsAnswer, LineRules, OnComment, Redact};
+use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
 use files::{AccessError, UnusualSpace, Utf8Reader};
 use input::Waiting;
 use output::Output;
@@ -28,6 +29,8 @@ use protocol::Secret;
 pub use file::{read_script, warn_of_spaces};
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
+pub(super) use sources::open_file;
+pub(crate) use sources::{ScriptDirectory, Source};
 
 /// The maximum number of lines that a script passes over: in search of another session after `quit`, or after its
 /// output has been closed. Without a limit, input from a program such as `yes` would never end.
@@ -36,6 +39,11 @@ const MAX_SKIPPED: usize = 10_000;
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
 pub struct Script<R, W> {
     input: BufReader<Utf8Reader<R>>,
+    /// The sources that follow `input`.
+    later_sources: VecDeque<Source<R>>,
+    /// Set if `input` is a [`Source`] that is a file, which its own `quit` ends.
+    is_in_file: bool,
+    directory: ScriptDirectory,
     output: Output<W>,
     redact: Redact,
     is_answer: IsAnswer,
@@ -67,6 +75,8 @@ pub struct Script<R, W> {
     /// The `#!` directives before the next line. They take effect only when that line is consumed, because a prompt may
     /// just peek at it.
     directives: VecDeque<String>,
+    /// On a test cluster, tells whether a directive begins another session.
+    is_session_start: Option<fn(&str) -> bool>,
 }
 
 /// The source of a script, as named in reports of failed lines.
@@ -92,6 +102,9 @@ impl<R: io::Read, W: Write> Script<R, W> {
     pub fn new(input: R, output: W, redact: Redact, echoed_by: EchoedBy) -> Self {
         Self {
             input: BufReader::new(Utf8Reader::new(input)),
+            later_sources: VecDeque::new(),
+            is_in_file: false,
+            directory: ScriptDirectory::default(),
             output: Output::new(output, Format::Text),
             redact,
             is_answer: |_| false,
@@ -110,6 +123,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: Box::new(|_| true),
             is_halted: false,
             directives: VecDeque::new(),
+            is_session_start: None,
         }
     }
 
@@ -117,6 +131,9 @@ impl<R: io::Read, W: Write> Script<R, W> {
     pub(super) fn with_output<V: Write>(self, output: V, format: Format) -> Script<R, V> {
         Script {
             input: self.input,
+            later_sources: self.later_sources,
+            is_in_file: self.is_in_file,
+            directory: self.directory,
             output: Output::new(output, format),
             redact: self.redact,
             is_answer: self.is_answer,
@@ -135,6 +152,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: self.on_comment,
             is_halted: self.is_halted,
             directives: self.directives,
+            is_session_start: self.is_session_start,
         }
     }
 
@@ -161,14 +179,19 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.pushed_back.is_some()
     }
 
+    /// Returns the name under which failed lines are reported, or `None` if they are not reported.
+    pub(crate) fn name(&self) -> Option<&str> {
+        match (&self.origin, self.echoed_by) {
+            (Some(Origin::Named(name)), _) => Some(name),
+            (Some(Origin::StandardInput), EchoedBy::Console) => Some("stdin"),
+            // A person who types the commands sees the failure anyway.
+            (Some(Origin::StandardInput), EchoedBy::Terminal) | (None, _) => None,
+        }
+    }
+
     /// Prints a message to standard error, prefixed with the script's name and a line number.
     fn report_at(&self, line: usize, message: &str) {
-        let name = match (&self.origin, self.echoed_by) {
-            (Some(Origin::Named(name)), _) => name,
-            (Some(Origin::StandardInput), EchoedBy::Console) => "stdin",
-            // A person who types the commands sees the failure anyway.
-            (Some(Origin::StandardInput), EchoedBy::Terminal) | (None, _) => return,
-        };
+        let Some(name) = self.name() else { return };
         match line {
             // No line has been read, so the command came from the program's arguments.
             0 => report(message),
@@ -192,6 +215,28 @@ impl<R: io::Read, W: Write> Script<R, W> {
             }
         }
         RawLine::End
+    }
+
+    /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
+    /// one. That directive and those right above it are then queued.
+    fn queue_up_to(&mut self, is_wanted: fn(&str) -> bool) -> bool {
+        for _ in 0..MAX_SKIPPED {
+            match self.next(Waiting::Never) {
+                RawLine::Line(line) if is_directive(&line) => {
+                    let is_found = is_wanted(&line);
+                    self.directives.push_back(line);
+                    if is_found {
+                        return true;
+                    }
+                }
+                RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
+                // The directives so far belong to this skipped line, and are skipped with it.
+                RawLine::Line(_) | RawLine::Rejected(..) => self.directives.clear(),
+                RawLine::End => break,
+            }
+        }
+        self.directives.clear();
+        false
     }
 
     /// Passes the queued directives to the listener, until one of them ends the session.
@@ -371,24 +416,13 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn skip_to_directive(&mut self, is_wanted: fn(&str) -> bool) {
-        if self.echoed_by == EchoedBy::Terminal {
-            return;
+        if self.echoed_by == EchoedBy::Console && self.queue_up_to(is_wanted) {
+            self.run_directives();
         }
-        for _ in 0..MAX_SKIPPED {
-            match self.next(Waiting::Never) {
-                RawLine::Line(line) if is_directive(&line) => {
-                    let is_found = is_wanted(&line);
-                    self.directives.push_back(line);
-                    if is_found {
-                        return self.run_directives();
-                    }
-                }
-                RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
-                // The directives so far belong to this skipped line, and are skipped with it.
-                RawLine::Line(_) | RawLine::Rejected(..) => self.directives.clear(),
-                RawLine::End => return,
-            }
-        }
+    }
+
+    fn support_directives(&mut self, support: DirectiveSupport) {
+        self.is_session_start = Some(support.is_session_start);
     }
 
     fn on_comment(&mut self, listener: OnComment) {

@@ -64,6 +64,36 @@ pub(super) struct Passwords {
 impl<R: Read, W: Write> Script<R, W> {
     /// Reads and echoes the next command line.
     pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
+        let mut read = self.next_command_line(prompt);
+        let begun = self.passwords.begun.take();
+        // A backslash does not continue a command in another source.
+        while begun.is_none() && self.moves_on_after(&read) {
+            read = self.next_command_line("");
+        }
+
+        self.passwords.is_masked = false;
+        self.passwords.had_empty_password = false;
+        self.passwords.rejected_line = match &read {
+            RawLine::Rejected(line, _) => Some(Secret::new(line.as_str().to_owned())),
+            RawLine::Line(_) | RawLine::End => None,
+        };
+
+        // After a directive that ends the session, the line is another tool's, and is read again.
+        if let RawLine::Line(line) = &read
+            && !self.is_halted
+        {
+            self.passwords.is_password_next = expects_password_line(line, self.redact);
+            self.passwords.command_to_show =
+                self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
+            self.note_command(begun.as_deref().map(String::as_str), line);
+        }
+        let redact = if self.passwords.is_masked { redact_every_word } else { self.redact };
+        let begun = begun.unwrap_or_default();
+        self.echo_line(read, |line| redact_continued(redact, &begun, line))
+    }
+
+    /// Prints a prompt, reads the next line that is meant as a command, and runs the directives above that line.
+    fn next_command_line(&mut self, prompt: &str) -> RawLine {
         // A command that fails before it prompts, for example on an invalid argument, leaves its password line unread.
         // Skip that line: treated as a command, it would be echoed.
         let mut is_password =
@@ -83,27 +113,8 @@ impl<R: Read, W: Write> Script<R, W> {
         };
 
         let read = self.next_line_after_prompt(prompt, is_wanted);
-        let begun = self.passwords.begun.take();
-        self.passwords.is_masked = false;
-        self.passwords.had_empty_password = false;
-        self.passwords.rejected_line = match &read {
-            RawLine::Rejected(line, _) => Some(Secret::new(line.as_str().to_owned())),
-            RawLine::Line(_) | RawLine::End => None,
-        };
-
-        // After a directive that ends the session, the line is another tool's, and is read again.
         self.run_directives();
-        if let RawLine::Line(line) = &read
-            && !self.is_halted
-        {
-            self.passwords.is_password_next = expects_password_line(line, self.redact);
-            self.passwords.command_to_show =
-                self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
-            self.note_command(begun.as_deref().map(String::as_str), line);
-        }
-        let redact = if self.passwords.is_masked { redact_every_word } else { self.redact };
-        let begun = begun.unwrap_or_default();
-        self.echo_line(read, |line| redact_continued(redact, &begun, line))
+        read
     }
 
     /// Decides whether to mask a line that was read as a command, and notes what the line says about the next one.

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use super::Terminal;
 use crate::console::{Candidate, Complete, Completion, Input, OnComment};
 
-/// What a terminal needs to help a person with the directives of a test cluster.
+/// What a console needs to know about the directives of a test cluster, mostly to help a person at a terminal.
 #[non_exhaustive]
 pub struct DirectiveSupport {
     /// The text that follows the output of `help`.
@@ -19,6 +19,8 @@ pub struct DirectiveSupport {
     /// Set when a directive has failed but the session continues. The terminal then drops the rest of a paste, and
     /// clears this flag.
     pub has_failed: Rc<Cell<bool>>,
+    /// Tells a script whether a line is a directive that begins another session.
+    pub(crate) is_session_start: fn(&str) -> bool,
 }
 
 /// The terminal's state for directives.

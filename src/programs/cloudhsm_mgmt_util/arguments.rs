@@ -1,7 +1,7 @@
 //! The command-line arguments of `cloudhsm_mgmt_util`.
 
 use std::ffi::OsString;
-use std::io::{self, Cursor, IsTerminal};
+use std::io::{self, IsTerminal, Read, Sink};
 use std::path::{Path, PathBuf};
 use std::process;
 
@@ -12,12 +12,13 @@ use files::config::Config;
 use super::check::CheckArguments;
 use super::commands::CommandsArguments;
 use super::record::RecordArguments;
+use super::script_options::ScriptOptions;
 use super::secrets::{command_value, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
 use crate::configure::{CONSOLE_FILE, exec_advice};
-use crate::console::{self, LineRules, Lines, Output, Verbosity, is_remark};
+use crate::console::{self, Language, LineRules, Lines, Output, Script, Verbosity};
 use crate::generate::Artifact;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
@@ -50,13 +51,8 @@ pub(super) struct Arguments {
     #[arg(long, requires = "config", hide_short_help = true)]
     pub(super) all_members: bool,
 
-    /// Run this command; can be repeated. The next -c answers a command's prompt
-    #[arg(short = 'c', long = "command", value_name = "COMMAND", conflicts_with = "file")]
-    pub(super) commands: Vec<String>,
-
-    /// Run the commands of this file, one per line
-    #[arg(short = 'f', long, value_name = "FILE")]
-    pub(super) file: Option<PathBuf>,
+    #[command(flatten)]
+    script: ScriptOptions,
 
     #[command(flatten)]
     pub(super) session: SessionArguments,
@@ -151,30 +147,19 @@ Exit codes, with commands from standard input, -c or -f:
   130  interrupted";
 
 impl Arguments {
-    /// Returns the source of the commands.
+    /// Returns the script of `-c` and `-f`, or else that on standard input.
     ///
     /// # Errors
     ///
-    /// If the file cannot be read, or if `--output json` is combined with commands that are typed at a terminal.
-    pub(super) fn lines(&self) -> Result<Lines, ProgramError> {
+    /// If a file cannot be read, or if `--output json` is combined with commands that are typed at a terminal.
+    pub(super) fn script(&self, language: &Language) -> Result<Script<Box<dyn Read>, Sink>, ProgramError> {
         if self.is_typed() && self.output == Output::Json {
             return Err(ProgramError::JsonAtTerminal);
         }
-        if !self.commands.is_empty() {
-            let mut text = self.commands.join("\n");
-            // If the last `-c` is empty, the text ends in a line break, which adds no line. But where a password is
-            // due, as in `-c 'loginHSM CO admin -hpswd' -c "$UNSET"`, the session must see the empty line.
-            if text.ends_with('\n')
-                && text.lines().rfind(|line| !is_remark(line)).is_some_and(Tool::may_precede_password)
-            {
-                text.push('\n');
-            }
-            let lines = Box::new(Cursor::new(text));
-            return Ok(Lines::Named { name: "-c".to_owned(), lines });
+        if !self.has_script() {
+            return Ok(Lines::Stdin.into_script(language));
         }
-        let Some(path) = &self.file else { return Ok(Lines::Stdin) };
-        let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());
-        Lines::of_file(path).map_err(|cause| ProgramError::Script { name, cause })
+        Ok(console::script_of(self.script.open()?, language))
     }
 
     /// Returns the options of the sessions, with this program's defaults.
@@ -211,7 +196,7 @@ impl Arguments {
 
     /// Returns whether the commands come from `-c` or `-f`. A pipe does not count.
     pub(super) fn has_script(&self) -> bool {
-        !self.commands.is_empty() || self.file.is_some()
+        !self.script.is_empty()
     }
 
     /// Returns the name of a missing file as an error may quote it. The name may really be a misplaced password, so

@@ -186,7 +186,7 @@ impl Hsms {
         }
         environment.interrupt = worker.interrupt.clone();
         environment.cancellation = worker.cancellation.clone();
-        environment.directory = file.directory().to_owned();
+        environment.directory = console::ScriptDirectory::new(file.directory());
         testbed
     }
 }

@@ -11,6 +11,7 @@ mod config;
 mod dev;
 mod hsms;
 mod record;
+mod script_options;
 mod secrets;
 mod sign;
 pub(super) mod startup_failure;
@@ -30,7 +31,7 @@ use super::error::{ProgramError, exit};
 use super::sessions::Program;
 use crate::cmu::{COMMANDS, is_answer};
 use crate::command::CompletionData;
-use crate::console::{self, Language, Verbosity};
+use crate::console::{self, Language, Output, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::shell::{Tool, code};
 use crate::testbed::ToolSession;
@@ -61,18 +62,21 @@ pub fn main() -> ExitCode {
 /// Runs a session on the configured HSMs or on a test cluster, and returns the exit code.
 fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
-    let lines = arguments.lines()?;
     let completion = CompletionData::default();
+    let language = language(&completion);
+    let script = arguments.script(&language)?;
+    let script_directory = script.directory();
     let history = arguments.terminal.history(PROGRAM);
     let verbosity = arguments.verbosity();
 
     // Input that is typed before the console is open gets echoed twice: first by the terminal, and then by the console.
     // So open the console before connecting, which takes time.
-    let mut console = match verbosity {
-        Verbosity::Normal => {
-            console::open_for(lines, arguments.output, language(&completion), &interrupt, history.as_deref())
+    let mut console = match (arguments.output, verbosity) {
+        // Standard input may be a terminal, which needs another console than a script does.
+        (Output::Text, Verbosity::Normal) if !arguments.has_script() => {
+            console::open(language, &interrupt, history.as_deref())
         }
-        Verbosity::Quiet => console::open_quiet(lines, &language(&completion), &interrupt),
+        (output, verbosity) => console::open_script(script, output, verbosity, &interrupt),
     }?;
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
@@ -96,7 +100,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         verbosity,
         arguments: arguments.session_arguments(),
         config: files.as_ref().and_then(ConfigFiles::only_path),
-        script: arguments.file.as_deref(),
+        script_directory,
         completion,
     };
 

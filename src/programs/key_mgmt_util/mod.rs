@@ -27,7 +27,7 @@ use super::usage;
 use crate::arguments::arguments;
 use crate::command::CompletionData;
 use crate::configure::{advice, other_cluster_warning};
-use crate::console::{self, Language, Lines, Output, Verbosity};
+use crate::console::{self, Language, Lines, Output, ScriptDirectory, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
@@ -239,7 +239,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         verbosity: Verbosity::Normal,
         arguments: session,
         config: config.map(|named| console_config.as_ref().map_or(named, |(used, _)| used)),
-        script: if let Source::File(path) = &source { Some(path) } else { None },
+        script_directory: source.directory(),
         completion: CompletionData::default(),
     };
 
@@ -281,6 +281,13 @@ enum Source {
 }
 
 impl Source {
+    fn directory(&self) -> ScriptDirectory {
+        match self {
+            Self::Stdin | Self::Single(_) => ScriptDirectory::default(),
+            Self::File(path) => path.parent().map(ScriptDirectory::new).unwrap_or_default(),
+        }
+    }
+
     fn lines(&self) -> Result<Lines, KeyToolError> {
         match self {
             Self::Stdin | Self::Single(_) => Ok(Lines::Stdin),

@@ -14,6 +14,7 @@ mod quiet;
 mod quorum_and_mfa;
 mod request_counts;
 mod script;
+mod several_sources;
 mod startup;
 mod syntax_check;
 mod tunnels;

@@ -32,7 +32,7 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     for (arguments, reason) in [
         (&["-f", "/none"][..], "/none: No such file or directory"),
         (&["-f", "/"], "/: Is a directory"),
-        (&["-f", "/none", "-c", "listUsers"], "cannot be used with"),
+        (&["-c", "listUsers", "-f", "/none"], "/none: No such file or directory"),
     ] {
         let wrong = play(&cluster, arguments, "").with_code(2);
         assert!(wrong.stderr.contains(reason) && wrong.stdout.is_empty(), "{}", wrong.stderr);

@@ -10,9 +10,10 @@ use std::path::Path;
 
 use files::{AccessError, Utf8Reader, limit};
 
-use super::PROGRAM;
 use super::arguments::{Arguments, has_commands};
-use crate::console::{self, Lines};
+use super::{PROGRAM, language};
+use crate::command::CompletionData;
+use crate::console::{self, Language, Lines};
 use crate::plural::counted;
 use crate::programs::error::ProgramError;
 use crate::shell::code;
@@ -21,9 +22,10 @@ const CONFIG_SUFFIXES: [&str; 3] = [".cfg", ".conf", ".json"];
 
 /// Reports every faulty line and every script that cannot be read, and returns the highest exit code.
 pub(super) fn run(arguments: &Arguments) -> u8 {
+    let language = language(&CompletionData::default());
     let mut verdicts = Vec::new();
     if arguments.has_script() {
-        verdicts.push(check_session_input(arguments));
+        verdicts.push(check_session_input(arguments, &language));
     }
 
     let mut has_named_script = false;
@@ -32,7 +34,7 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
         match read_if_script(path) {
             Ok(Some(lines)) => {
                 has_named_script = true;
-                verdicts.push(script::check(lines, arguments.session));
+                verdicts.push(script::check(lines.into_script(&language), arguments.session));
             }
             Ok(None) => {}
             Err(cause) => unread.push((path.as_path(), cause)),
@@ -44,7 +46,7 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
     let has_unread_script = !unread.is_empty() && arguments.is_typed();
     let reads_stdin = verdicts.is_empty() && !has_unread_script;
     if reads_stdin {
-        verdicts.push(check_session_input(arguments));
+        verdicts.push(check_session_input(arguments, &language));
     }
 
     let has_command = verdicts.iter().any(|verdict| verdict.has_command);
@@ -63,10 +65,11 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
 }
 
 /// Checks the lines that a real run would read: those of `-c`, `-f` or standard input.
-fn check_session_input(arguments: &Arguments) -> script::Verdict {
-    let lines = if arguments.is_typed() { Err(ProgramError::NoScriptToCheck) } else { arguments.lines() };
-    match lines {
-        Ok(lines) => script::check(lines, arguments.session),
+fn check_session_input(arguments: &Arguments, language: &Language) -> script::Verdict {
+    let opened =
+        if arguments.is_typed() { Err(ProgramError::NoScriptToCheck) } else { arguments.script(language) };
+    match opened {
+        Ok(script) => script::check(script, arguments.session),
         Err(error) => {
             console::report(&format!("{PROGRAM}: {error}"));
             script::Verdict { exit_code: code::WRONG, has_command: false }

@@ -1,12 +1,12 @@
 //! Reads one script as a session would, and reports its faulty lines.
 
 use std::cell::Cell;
+use std::io::{Read, Sink};
 use std::rc::Rc;
 
 use crate::cmu::{Mode, Outcome, SyntaxCheck};
-use crate::command::CompletionData;
-use crate::console::{self, Console, Input, Lines, MissingPassword};
-use crate::programs::cloudhsm_mgmt_util::{PROGRAM, language};
+use crate::console::{self, Console, Input, MissingPassword, Script};
+use crate::programs::cloudhsm_mgmt_util::PROGRAM;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionArguments, SessionOptions};
 
@@ -20,29 +20,24 @@ pub(super) struct Verdict {
 /// The state of the session that the script would run. Both commands and directives (the lines that begin with `#!`)
 /// change it.
 struct SessionState {
-    /// The script's name in messages.
-    name: String,
     options: Cell<SessionArguments>,
     /// Whether commands would go to all servers, or to a single server.
     mode: Cell<Mode>,
     has_command: Cell<bool>,
+    /// The tool to which a directive has switched, which ends the check.
+    other_tool: Cell<Option<Tool>>,
 }
 
 /// Checks a script that starts with these options.
-pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
-    let name = match &lines {
-        Lines::Stdin => "stdin".to_owned(),
-        Lines::Named { name, .. } => name.clone(),
-    };
+pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, options: SessionArguments) -> Verdict {
     let state = Rc::new(SessionState {
-        name,
         options: options.into(),
         mode: Mode::Global.into(),
         has_command: false.into(),
+        other_tool: None.into(),
     });
 
     let listener = Rc::clone(&state);
-    let mut script = lines.into_script(&language(&CompletionData::default()));
     script.expect_commands(Rc::new(Tool::Console), MissingPassword::IsAssumed);
     script.on_comment(Box::new(move |line| listener.apply_directive(line)));
 
@@ -66,6 +61,13 @@ pub(super) fn check(lines: Lines, options: SessionArguments) -> Verdict {
         }
     }
 
+    if let Some(tool) = state.other_tool.get() {
+        let name = check.script.name().unwrap_or_default();
+        console::report(&format!(
+            "{PROGRAM}: {name}: note: the lines below `#! tool {}` are not checked",
+            tool.name()
+        ));
+    }
     // If reading has failed, the rest of the script was not checked.
     let exit_code = if check.script.is_lost() { code::WRONG } else { exit_code };
     Verdict { exit_code, has_command: state.has_command.get() }
@@ -86,11 +88,7 @@ impl SessionState {
         let options = self.options.get();
         match Directive::in_line(line) {
             Some(Directive::Tool(tool, _)) if tool != Tool::Console => {
-                console::report(&format!(
-                    "{PROGRAM}: {}: note: the lines below `#! tool {}` are not checked",
-                    self.name,
-                    tool.name()
-                ));
+                self.other_tool.set(Some(tool));
                 self.has_command.set(true);
                 return false;
             }

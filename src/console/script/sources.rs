@@ -1,0 +1,126 @@
+//! Reads a script that comes from several sources, as with `-c COMMAND -f FILE`.
+//!
+//! A script moves on to its next source only where a command is due. So a prompt never takes its answer from another
+//! source than that of its command, but finds the end of input.
+
+use std::io::{self, BufReader, Cursor, Read, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::{Origin, Script};
+use crate::console::line::RawLine;
+use files::Utf8Reader;
+
+/// One part of a script.
+pub(crate) struct Source<R = Box<dyn Read>> {
+    /// The name in reports of failed lines.
+    name: String,
+    lines: R,
+    kind: SourceKind,
+}
+
+enum SourceKind {
+    /// A file in this directory.
+    File(PathBuf),
+    /// Consecutive `-c` options. All such sources have the same name, so their lines are numbered through.
+    Options { lines_before: usize },
+}
+
+/// The directory of the file that a script is reading. A script changes the directory when it moves on, and all clones
+/// of this value see that change.
+#[derive(Clone, Default)]
+pub(crate) struct ScriptDirectory(Arc<Mutex<PathBuf>>);
+
+impl Source {
+    /// Opens a script file.
+    pub(crate) fn file(path: &Path) -> io::Result<Self> {
+        let directory = path.parent().map(Path::to_owned).unwrap_or_default();
+        Ok(Self {
+            name: path.display().to_string(),
+            lines: open_file(path)?,
+            kind: SourceKind::File(directory),
+        })
+    }
+
+    /// Returns the source for the text of consecutive `-c` options. `lines_before` counts the lines of earlier ones.
+    pub(crate) fn options(text: String, lines_before: usize) -> Self {
+        Self {
+            name: "-c".to_owned(),
+            lines: Box::new(Cursor::new(text)),
+            kind: SourceKind::Options { lines_before },
+        }
+    }
+}
+
+/// Opens a script file. If it is a pipe, no command may read from that pipe.
+pub(in crate::console) fn open_file(path: &Path) -> io::Result<Box<dyn Read>> {
+    let file = files::open_within(path, files::limit::SCRIPT).map_err(io::Error::other)?;
+    files::reserve_for_script(path);
+    Ok(Box::new(file))
+}
+
+impl ScriptDirectory {
+    pub(crate) fn new(directory: &Path) -> Self {
+        Self(Arc::new(Mutex::new(directory.to_owned())))
+    }
+
+    pub(crate) fn get(&self) -> PathBuf {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn set(&self, directory: PathBuf) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = directory;
+    }
+}
+
+impl<R: Read, W: Write> Script<R, W> {
+    /// Makes the script read these sources in place of its input.
+    #[must_use]
+    pub(in crate::console) fn reading(mut self, sources: Vec<Source<R>>) -> Self {
+        self.later_sources = sources.into();
+        self.begin_next_source();
+        self
+    }
+
+    /// Returns the directory to which the file names in directives are relative.
+    pub(crate) fn directory(&self) -> ScriptDirectory {
+        self.directory.clone()
+    }
+
+    /// Call this with what was read in place of a command. If that ends its source and another source follows, this
+    /// function moves on, and returns `true`: the command is still to be read.
+    pub(super) fn moves_on_after(&mut self, read: &RawLine) -> bool {
+        if self.later_sources.is_empty() || self.is_halted || self.lost || self.signals.caught().is_some() {
+            return false;
+        }
+
+        match read {
+            RawLine::End => self.begin_next_source(),
+            RawLine::Line(line) if self.is_in_file && self.is_quit(line) => {
+                // On a test cluster, the file may begin another session below `quit`, as it would if it ran alone.
+                let has_another_session =
+                    self.is_session_start.is_some_and(|is_start| self.queue_up_to(is_start));
+                if !has_another_session {
+                    self.begin_next_source();
+                }
+            }
+            RawLine::Line(_) | RawLine::Rejected(..) => return false,
+        }
+        true
+    }
+
+    fn begin_next_source(&mut self) {
+        let Some(Source { name, lines, kind }) = self.later_sources.pop_front() else { return };
+        self.input = BufReader::new(Utf8Reader::new(lines));
+        self.after_return = false;
+        self.origin = Some(Origin::Named(name));
+        self.is_in_file = matches!(kind, SourceKind::File(_));
+
+        let (directory, lines_before) = match kind {
+            SourceKind::File(directory) => (directory, 0),
+            SourceKind::Options { lines_before } => (PathBuf::new(), lines_before),
+        };
+        self.directory.set(directory);
+        self.line_number = lines_before;
+    }
+}

@@ -1,0 +1,107 @@
+//! The options `-c` and `-f`, which can be mixed and repeated, and together form the script of one session.
+
+use std::path::PathBuf;
+
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+
+use crate::console::{Source, is_remark};
+use crate::programs::error::ProgramError;
+use crate::programs::usage;
+use crate::shell::Tool;
+
+/// The options in the order of the command line, which clap's derived parser would lose.
+pub(super) struct ScriptOptions(Vec<Part>);
+
+/// A part of the script.
+enum Part {
+    /// The values of consecutive `-c` options, of which one can answer the prompt of another.
+    Commands(Vec<String>),
+    File(PathBuf),
+}
+
+// No doc comment: clap would make it the description of the program.
+#[derive(Args)]
+#[group(skip)]
+struct Declaration {
+    /// Run this command; can be repeated. The next -c answers a command's prompt
+    #[arg(short = 'c', long = "command", value_name = "COMMAND")]
+    commands: Vec<String>,
+
+    /// Run the commands of this file, one per line; can be repeated, and mixed with -c in one session
+    #[arg(short = 'f', long, value_name = "FILE")]
+    file: Vec<PathBuf>,
+}
+
+impl ScriptOptions {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Opens all parts, so that a missing file is reported before any command has run.
+    pub(super) fn open(&self) -> Result<Vec<Source>, ProgramError> {
+        let mut sources = Vec::new();
+        let mut command_lines = 0;
+        for part in &self.0 {
+            match part {
+                Part::Commands(commands) => {
+                    sources.push(Source::options(text_of(commands), command_lines));
+                    command_lines += commands.iter().flat_map(|command| command.split('\n')).count();
+                }
+                Part::File(path) => {
+                    let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());
+                    sources.push(Source::file(path).map_err(|cause| ProgramError::Script { name, cause })?);
+                }
+            }
+        }
+        Ok(sources)
+    }
+}
+
+/// Joins the values of consecutive `-c` options into lines.
+fn text_of(commands: &[String]) -> String {
+    let mut text = commands.join("\n");
+    // If the last `-c` is empty, the text ends in a line break, which adds no line. But where a password is due, as in
+    // `-c 'loginHSM CO admin -hpswd' -c "$UNSET"`, the session must see the empty line.
+    if text.ends_with('\n')
+        && text.lines().rfind(|line| !is_remark(line)).is_some_and(Tool::may_precede_password)
+    {
+        text.push('\n');
+    }
+    text
+}
+
+impl FromArgMatches for ScriptOptions {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let Declaration { commands, file } = Declaration::from_arg_matches(matches)?;
+        let positions = |id| matches.indices_of(id).into_iter().flatten();
+        let commands = commands.into_iter().map(|command| Part::Commands(vec![command]));
+        let files = file.into_iter().map(Part::File);
+        let mut options: Vec<_> =
+            positions("commands").zip(commands).chain(positions("file").zip(files)).collect();
+        options.sort_by_key(|(position, _)| *position);
+
+        let mut parts = Vec::new();
+        for (_, option) in options {
+            match (parts.last_mut(), option) {
+                (Some(Part::Commands(earlier)), Part::Commands(next)) => earlier.extend(next),
+                (_, option) => parts.push(option),
+            }
+        }
+        Ok(Self(parts))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+impl Args for ScriptOptions {
+    fn augment_args(command: Command) -> Command {
+        Declaration::augment_args(command)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Declaration::augment_args_for_update(command)
+    }
+}

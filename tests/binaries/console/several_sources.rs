@@ -1,0 +1,119 @@
+//! `-c` and `-f` can be mixed and repeated, and form one session.
+
+use std::fs;
+
+use serde_json::Value;
+use testutils::process::{Exited, Process, console, run};
+
+const LOGIN: &str = "loginHSM CO admin password1";
+
+/// Runs the console on an activated test cluster, in a directory that has these files.
+fn play(files: &[(&str, &str)], options: &[&str]) -> Exited {
+    let home = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let path = home.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    run(console(&["--dev", "1", "-c", "#! setup listUsers"]).args(options).current_dir(&home), "")
+}
+
+/// Returns the commands that a session shows.
+fn commands(played: &Exited) -> Vec<&str> {
+    let lines = played.stdout.lines().filter_map(|line| line.strip_prefix("aws-cloudhsm>"));
+    lines.filter_map(|line| line.split_whitespace().next()).collect()
+}
+
+#[test]
+fn the_sources_run_in_their_order_and_share_the_login() {
+    // Each file has its own encoding, and needs no final line break.
+    let files = [
+        ("a", "\u{feff}createUser CU bob secret123\r\ny"),
+        ("empty", ""),
+        ("b", "\u{feff}deleteUser CU bob\r"),
+    ];
+    let options = ["-c", LOGIN, "-f", "a", "--file=empty", "-clistUsers", "-fb", "-f", "a"];
+    let played = play(&files, &options).with_code(0);
+    assert_eq!(commands(&played), ["loginHSM", "createUser", "listUsers", "deleteUser", "createUser"]);
+    assert_eq!(played.stdout.matches("aws-cloudhsm>").count(), 6, "{}", played.stdout);
+
+    let json = play(&files, &[&options[..], &["--output", "json"]].concat()).with_code(0).stdout;
+    let records = json.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    assert_eq!(records.map(|record| record["command"].clone()).collect::<Vec<_>>(), commands(&played));
+
+    let quiet = play(&files, &[&options[..], &["--quiet"]].concat()).with_code(0).stdout;
+    assert!(!quiet.contains('>') && quiet.matches("createUser success").count() == 2, "{quiet}");
+}
+
+#[test]
+fn an_error_names_its_source_and_line_also_in_a_syntax_check() {
+    let files = [("a", "\nxyzzy\nquit\nxyzzy\n"), ("b", "xyzzy\n")];
+    let options = ["-c", "xyzzy", "-f", "a", "-f", "b", "-c", "xyzzy"];
+    for mode in ["--on-error=continue", "--syntax-check"] {
+        let log = play(&files, &[&options[..], &[mode]].concat()).with_code(1).stderr;
+        let places: Vec<_> = log.lines().filter_map(|line| line.strip_suffix(": unknown command")).collect();
+        assert_eq!(places, ["-c:2", "a:2", "b:1", "-c:3"], "{mode}");
+    }
+    assert_eq!(commands(&play(&files, &["-f", "b", "-c", "listUsers"]).with_code(1)), ["xyzzy"]);
+}
+
+#[test]
+fn quit_ends_only_its_file_unless_it_is_an_option_or_the_file_is_the_last() {
+    let files = [("a", "listUsers\nq\nxyzzy\n#! server 0 is down\n")];
+    let twice = play(&files, &["-f", "a", "-f", "a"]).with_code(0);
+    assert_eq!(commands(&twice), ["listUsers", "listUsers", "q"]);
+    assert_eq!(commands(&play(&files, &["-c", "quit", "-f", "a"]).with_code(0)), ["quit"]);
+}
+
+#[test]
+fn a_file_keeps_its_later_sessions_and_its_own_setup_file() {
+    let keys = "#! setup-file users\nquit\n#! tool key_mgmt_util\nloginHSM -u CU -s bob -p secret123\nexit\n";
+    let files = [("a", "listUsers\n"), ("sub/keys", keys), ("sub/users", "createUser CU bob secret123\n")];
+    let played =
+        play(&files, &["-f", "a", "-f", "sub/keys", "-c", "genSymKey -t 31 -s 32 -l k"]).with_code(0);
+    assert!(played.stdout.contains("Key Handle: 6"), "{}", played.stdout);
+}
+
+#[test]
+fn no_answer_crosses_from_one_source_to_the_next() {
+    let create = "createUser CU bob secret123";
+    let files = [
+        ("create", create),
+        ("yes", "y\n"),
+        ("login", "loginHSM CO admin -hpswd\n"),
+        ("secret", "password1\n"),
+    ];
+    for (options, error) in [
+        (&["-c", create, "-f", "yes"][..], "Not confirmed: the input has ended"),
+        (&["-f", "create", "-c", "y"], "Not confirmed: the input has ended"),
+        (&["-f", "create", "-f", "yes"], "Not confirmed: the input has ended"),
+        (&["-c", "loginHSM CO admin -hpswd", "-f", "secret"], "No password"),
+        (&["-f", "login", "-c", "password1"], "No password"),
+    ] {
+        let options = [&["--on-error=continue", "-c", LOGIN], options, &["-c", "listUsers"]].concat();
+        let printed = play(&files, &options).with_code(1).stdout;
+        assert!(printed.contains(error) && printed.contains("Number of users found:2"), "{printed}");
+        assert!(!printed.contains("password1"), "{printed}");
+    }
+
+    // A command that fails before its prompt does not skip the first line of the next source as its password.
+    let options = ["--on-error=continue", "-c", "loginHSM -hpswd", "-f", "list"];
+    assert!(play(&[("list", "listU\n")], &options).with_code(1).stdout.contains("Number of users found"));
+}
+
+#[test]
+fn the_process_list_hides_the_passwords_around_a_file() {
+    let mut process = Process::start(&mut console(&[
+        "--dev=1",
+        "-c",
+        "loginHSM PRECO admin password",
+        "-f",
+        "/dev/stdin",
+        "-c",
+        "changePswd PRECO admin secret123",
+    ]));
+    process.wait_for("loginHSM success");
+    let listed = fs::read_to_string(format!("/proc/{}/cmdline", process.id())).unwrap();
+    assert!(listed.contains("changePswd") && !listed.contains("secret123") && !listed.contains("password"));
+    process.kill();
+}
