@@ -180,7 +180,10 @@ impl<R: Read, W: Write> Script<R, W> {
                 return match self.echo_line(read, |_| String::new()) {
                     Input::Given(line) => Input::Given(Secret::new(line)),
                     Input::Interrupted => Input::Interrupted,
-                    Input::Ended => Input::Ended,
+                    Input::Ended => {
+                        self.hint_at_unread_pipe();
+                        Input::Ended
+                    }
                 };
             }
         }
@@ -199,7 +202,20 @@ impl<R: Read, W: Write> Script<R, W> {
             EchoedBy::Console => self.blame(NOT_A_PASSWORD),
             EchoedBy::Terminal => report(NOT_A_PASSWORD),
         }
+        self.hint_at_unread_pipe();
         Input::Interrupted
+    }
+
+    /// Call this if a password is missing. If the script is not on standard input, the user may have piped the password
+    /// into the program. That pipe is not read, because it may as well be meant for a loop around the program.
+    fn hint_at_unread_pipe(&mut self) {
+        let is_named = matches!(self.origin, Some(Origin::Named(_)));
+        let was_stopped = self.lost || self.is_halted || self.signals.caught().is_some();
+        if is_named && !was_stopped && !self.passwords.had_empty_password && !io::stdin().is_terminal() {
+            self.hint(
+                "-hpswd does not read a pipe if the commands come from elsewhere; use -env NAME instead",
+            );
+        }
     }
 
     /// Prompts a person at the terminal. The command is printed first, unless the terminal has shown it already.

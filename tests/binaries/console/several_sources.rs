@@ -3,7 +3,8 @@
 use std::fs;
 
 use serde_json::Value;
-use testutils::process::{Exited, Process, console, run};
+use testutils::environment::clean_command;
+use testutils::process::{Exited, Process, console, program_path, run};
 
 const LOGIN: &str = "loginHSM CO admin password1";
 
@@ -116,4 +117,27 @@ fn the_process_list_hides_the_passwords_around_a_file() {
     let listed = fs::read_to_string(format!("/proc/{}/cmdline", process.id())).unwrap();
     assert!(listed.contains("changePswd") && !listed.contains("secret123") && !listed.contains("password"));
     process.kill();
+}
+
+#[test]
+fn a_piped_password_is_not_read_and_the_hint_names_env() {
+    let home = tempfile::tempdir().unwrap();
+    fs::write(home.path().join("console"), "loginHSM PRECO admin -hpswd\nlistUsers\n").unwrap();
+    fs::write(home.path().join("keys"), "loginHSM -u CU -s app -hpswd\n").unwrap();
+    for (tool, options) in [
+        ("cloudhsm_mgmt_util", "-c 'loginHSM PRECO admin -hpswd'"),
+        ("cloudhsm_mgmt_util", "-f console"),
+        ("key_mgmt_util", "scriptfile keys"),
+    ] {
+        let mut shell = clean_command("sh");
+        shell
+            .args(["-c", &format!(r#""$0" --dev 1 {options} >&2; echo "code $?"; cat"#)])
+            .arg(program_path(tool));
+        let ran = run(shell.current_dir(&home), "password\n");
+        assert_eq!(ran.stdout, "code 1\npassword\n");
+        assert_eq!(ran.stderr.matches("use -env NAME").count(), 1, "{options}: {}", ran.stderr);
+    }
+
+    let piped = run(&mut console(&["--dev", "1"]), "loginHSM PRECO admin -hpswd\n").with_code(1);
+    assert!(!piped.stderr.contains("-env"), "{}", piped.stderr);
 }
