@@ -139,6 +139,11 @@ fn the_manual_of_1d37c5d_works() {
 }
 
 #[test]
+fn the_manual_of_264aecb_works() {
+    play_changed("264aecb");
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
