@@ -3,10 +3,11 @@
 use std::fs;
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
 
 use serde_json::json;
 use service::account::operation::Operation;
-use testutils::process::{hsmd, run};
+use testutils::process::{hsmd, run, wait_until};
 
 use crate::account::Fixture;
 use crate::program::stop;
@@ -141,6 +142,48 @@ async fn what_was_absent_at_one_start_is_restored_as_the_manual_says() {
     ] {
         run(hsmd(&[]).args(line.split(' ')).current_dir(fixture.dir.path()), "").with_code(0);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_that_returns_after_its_resource_was_erased_is_set_aside() {
+    let Grown { fixture, cluster, hsm, backup, .. } = Grown::new().await;
+    fixture.edit_state(|state| {
+        state["backups"][&backup]["gone_at"] = json!(1);
+        state["clusters"][&cluster]["hsms"][&hsm]["deleted"] = json!(1);
+        state["used"].as_array_mut().unwrap().push(json!("cluster-deletedaaaa"));
+    });
+    let copies = [
+        ("backups", format!("{backup}.backup")),
+        ("backups", format!("{backup}.backup.key")),
+        (&format!("clusters/{cluster}"), format!("{hsm}/hsm.redb")),
+        ("clusters", "cluster-deletedaaaa/seed.backup".to_owned()),
+    ];
+    stop(fixture.start_service());
+
+    for (directory, name) in &copies {
+        assert!(!fixture.path(&format!("{directory}/{name}")).exists(), "{name}");
+        plant(&fixture, &format!("{directory}/{name}"));
+    }
+    stop(fixture.start_service());
+
+    for (_, name) in &copies {
+        assert!(fixture.path(&format!("unlisted/{name}")).exists(), "{name}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_that_returns_to_the_running_service_after_its_expiry_is_set_aside() {
+    let Grown { mut fixture, backup, .. } = Grown::new().await;
+    fixture.reopen().await;
+    fixture.call(Operation::DeleteBackup, json!({"BackupId": backup})).await;
+
+    fixture.clock.advance(Duration::from_secs(8 * 24 * 60 * 60));
+    let is_forgotten = || !fs::read_to_string(fixture.path("account.json")).unwrap().contains(&backup);
+    wait_until(is_forgotten);
+    plant(&fixture, &format!("backups/{backup}.backup"));
+
+    wait_until(|| fixture.path(&format!("unlisted/{backup}.backup")).exists());
+    fixture.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,6 +8,9 @@
 //! * If the name is any other ID, the file is moved into `unlisted/`, where it keeps its name.
 //! * Any other file stays, unless it is one of the service's temporary files or an obsolete backup in a cluster's
 //!   directory.
+//!
+//! Once the files of a deleted resource are gone, the account [forgets its ID](erased_ids). If a user then puts a copy
+//! of those files back, the second rule applies, and the copy is kept.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -113,6 +116,27 @@ impl Cleanup {
             }
         }
     }
+}
+
+/// Returns the issued IDs of the clusters, HSMs and backups that the state no longer lists, and that have no file left.
+pub(super) fn erased_ids(paths: &Paths, state: &State) -> BTreeSet<String> {
+    let mut remaining = BTreeSet::new();
+    for (id, cluster) in &state.clusters {
+        remaining.insert(id.to_string());
+        remaining.extend(cluster.hsms.keys().map(ToString::to_string));
+    }
+    remaining.extend(state.backups.keys().map(ToString::to_string));
+
+    for id in names(&paths.clusters()).filter_map(|name| ClusterId::parse(&name).ok()) {
+        remaining.insert(id.to_string());
+        remaining.extend(names(&paths.cluster(&id)));
+    }
+    remaining.extend(names(&paths.backups()).filter_map(|name| backup_id(&name)).map(|id| id.to_string()));
+
+    // The other IDs, such as those of network interfaces, name no file.
+    let names_files =
+        |id: &str| ClusterId::parse(id).is_ok() || HsmId::parse(id).is_ok() || BackupId::parse(id).is_ok();
+    state.used.difference(&remaining).filter(|id| names_files(id)).cloned().collect()
 }
 
 /// Moves whatever the state lists from `unlisted/` back to its place, if that place is free.

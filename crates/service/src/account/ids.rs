@@ -1,4 +1,4 @@
-//! Generates resource IDs. An account never reuses one.
+//! Generates resource IDs, which are random, and differ from all IDs that the account has a record of.
 
 use std::sync::PoisonError;
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::cleanup::{erase_temporary_files, move_back_listed};
+use super::cleanup::{erase_temporary_files, erased_ids, move_back_listed};
 use super::core::{Core, blocking};
 use super::state::{Cluster, DAY, Phase, State};
 use crate::error::ApiError;
@@ -31,6 +31,7 @@ impl Core {
             })
             .await?;
         self.remove_orphaned_files().await;
+        self.forget_erased_ids().await?;
         self.start_down_hsms(&state).await;
         Ok(())
     }
@@ -80,6 +81,18 @@ impl Core {
         }
         self.remove_orphaned_files().await;
         self.back_up_daily(&state).await;
+        self.forget_erased_ids().await
+    }
+
+    /// Takes the IDs of erased resources out of `used`. A user may put a copy of such a resource's files back, and the
+    /// cleanup would erase that copy, too, if its ID were still there.
+    async fn forget_erased_ids(&self) -> Result<(), ApiError> {
+        let paths = self.paths.clone();
+        let state = self.stored();
+        let erased = blocking(move || Ok(erased_ids(&paths, &state))).await?;
+        if !erased.is_empty() {
+            self.commit(|state| state.used.retain(|id| !erased.contains(id))).await?;
+        }
         Ok(())
     }
 

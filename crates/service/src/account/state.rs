@@ -19,8 +19,8 @@ use crate::model::names::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct State {
     pub(super) version: u32,
-    /// The IDs that were issued, so that none is reused. If the state has an ID here but no longer lists its resource,
-    /// the cleanup erases that resource's files. So the ID of a resource that only went missing is taken out.
+    /// The IDs that were issued. If the state has an ID here but no longer lists its resource, the cleanup erases that
+    /// resource's files. So an ID is taken out once those files are erased, or if they only went missing.
     pub(super) used: BTreeSet<String>,
     pub(super) clusters: BTreeMap<ClusterId, Cluster>,
     pub(super) backups: BTreeMap<BackupId, Backup>,
