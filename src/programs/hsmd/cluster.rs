@@ -4,7 +4,9 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsmd::provisioning::client_files::{BundleError, OtherBundle, ReplacedFile, write_bundle_and_report};
+use hsmd::provisioning::client_files::{
+    BundleError, OtherBundle, ReplacedFile, overwrite_bundle, write_bundle_and_report,
+};
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
@@ -62,7 +64,7 @@ pub(super) enum Command {
         /// Output directory
         #[arg(long)]
         out: PathBuf,
-        /// Replace another cluster's bundle without a warning
+        /// Replace another cluster's bundle without a warning, and keep only the files that lose a setting
         #[arg(long)]
         force: bool,
     },
@@ -162,15 +164,17 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
 }
 
 /// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with
-/// `OtherBundle::Keep` a warning says so.
+/// `OtherBundle::Keep` a warning says so. `OtherBundle::Replace` stands for `--force`.
 fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> {
     // Only a cluster of `hsmd exec` has these sockets. Its own files have just the HSMs' names, not where they listen.
     let sockets = temporary_sockets(dir);
-    let write = |other| {
-        let sockets = sockets.as_deref().unwrap_or_default();
-        write_bundle_and_report(dir, out, other, sockets, |file| report_replaced(file, policy))
+    let addresses = sockets.as_deref().unwrap_or_default();
+    let write = |other| write_bundle_and_report(dir, out, other, addresses, report_replaced);
+    let written = match policy {
+        OtherBundle::Keep => write(OtherBundle::Keep),
+        OtherBundle::Replace => overwrite_bundle(dir, out, addresses, report_replaced),
     };
-    match write(policy) {
+    match written {
         Err(conflict @ BundleError::OtherCluster(_)) => {
             write(OtherBundle::Replace)?;
             report(&format!(
@@ -185,16 +189,13 @@ fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> 
     print(&format!("Wrote {}\nMount or copy it to /opt/cloudhsm/etc on the client.\n", out.display()))
 }
 
-/// Says which settings a file of a bundle has lost, and where its previous content is. With `OtherBundle::Replace`,
-/// which stands for `--force`, only a loss is reported.
-fn report_replaced(file: &ReplacedFile, policy: OtherBundle) {
+/// Says which settings a file of a bundle has lost, and where its previous content is.
+fn report_replaced(file: &ReplacedFile) {
     let path = file.path.display();
-    let has_dropped_settings = !file.dropped_settings.is_empty();
-    if has_dropped_settings {
+    if !file.dropped_settings.is_empty() {
         report(&format!("hsmd: warning: {path}: dropped settings: {}", file.dropped_settings.join(", ")));
     }
     match &file.copy {
-        Some(_) if policy == OtherBundle::Replace && !has_dropped_settings => {}
         Some(copy) => report(&format!("hsmd: the previous file is kept as {}", copy.display())),
         None => report(&format!("hsmd: warning: {path} was replaced, and no copy can be made beside it")),
     }

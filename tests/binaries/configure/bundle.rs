@@ -45,6 +45,29 @@ fn a_second_bundle_keeps_each_changed_file_and_names_the_dropped_settings() {
 }
 
 #[test]
+fn a_forced_bundle_keeps_only_the_files_that_lose_something() {
+    let (first, files) = bundle_with_client_certificate();
+    let second = Cluster::new(2);
+    fs::write(files.path("out/cloudhsm-cli.cfg"), "{ edited by hand").unwrap();
+    let force = |cluster: &Cluster| {
+        let mut bundle = hsmd(&["cluster", "bundle", "--force", "--out", "out", "--dir"]);
+        run(bundle.arg(cluster.path("")).current_dir(files.dir()), "").with_code(0).stderr
+    };
+    let count = || fs::read_dir(files.path("out")).unwrap().count();
+    let before = count();
+
+    let log = force(&second);
+    assert!(log.contains(DROPPED) && log.contains("kept as out/cloudhsm-cli.cfg.bak\n"), "{log}");
+    assert!(files.read(&format!("{CONFIG}.bak2")).contains("admin.key"));
+    assert_eq!(force(&first), "");
+    assert_eq!(count(), before + 2);
+
+    // Without `--force`, all eight files of the other cluster are kept.
+    write_bundle(&mut hsmd(&[]), &second, &files);
+    assert_eq!(count(), before + 10);
+}
+
+#[test]
 fn a_bundle_is_written_again_although_its_directory_takes_no_copy() {
     needs!("unshare");
     let (cluster, files) = bundle_with_client_certificate();

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::replaced_file::replace_keeping_copy;
+use super::replaced_file::{Copies, replace_keeping_copy};
 use crate::storage::directory::{
     CA, CONFIG, CSR, DirectoryError, PKCS11_CONFIG, hsm_directories, read_settings,
 };
@@ -107,6 +107,32 @@ pub fn write_bundle_and_report(
     out: &Path,
     other: OtherBundle,
     sockets: &[SocketAddr],
+    report: impl FnMut(&ReplacedFile),
+) -> Result<(), BundleError> {
+    write_files(cluster, out, other, Copies::All, sockets, report)
+}
+
+/// Like [`write_bundle_and_report`] with [`OtherBundle::Replace`], but keeps and reports only a configuration that
+/// loses a setting, or whose settings cannot be read. The CA certificate and the addresses are simply overwritten.
+///
+/// # Errors
+///
+/// Fails if the cluster cannot be read, or a file cannot be written.
+pub fn overwrite_bundle(
+    cluster: &Path,
+    out: &Path,
+    sockets: &[SocketAddr],
+    report: impl FnMut(&ReplacedFile),
+) -> Result<(), BundleError> {
+    write_files(cluster, out, OtherBundle::Replace, Copies::OfLostSettings, sockets, report)
+}
+
+fn write_files(
+    cluster: &Path,
+    out: &Path,
+    other: OtherBundle,
+    copies: Copies,
+    sockets: &[SocketAddr],
     mut report: impl FnMut(&ReplacedFile),
 ) -> Result<(), BundleError> {
     // The CA certificate and the list of members are read from the cluster's first HSM.
@@ -142,7 +168,7 @@ pub fn write_bundle_and_report(
     for (name, content) in contents {
         let path = out.join(name);
         let is_new = !path.exists();
-        if let Some(replaced) = replace_keeping_copy(path.clone(), content)? {
+        if let Some(replaced) = replace_keeping_copy(path.clone(), content, copies)? {
             report(&replaced);
         }
         // A new file was created private. A file that existed before keeps its mode.

@@ -21,23 +21,37 @@ pub struct ReplacedFile {
     pub dropped_settings: Vec<String>,
 }
 
-/// Writes a file, and describes what that has replaced. Returns `None` if the file is new or already had this content.
+/// Which of the files with other content are kept as copies when they are replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Copies {
+    All,
+    /// Only the configurations that lose a setting, or whose settings cannot be read.
+    OfLostSettings,
+}
+
+/// Writes a file, and describes what that has replaced. Returns `None` if no copy was needed: the file is new, already
+/// had this content, or is not among the `copies`.
 pub(super) fn replace_keeping_copy(
     path: PathBuf,
     content: &[u8],
+    copies: Copies,
 ) -> Result<Option<ReplacedFile>, WriteError> {
     let previous = files::read_regular(&path, limit::CONFIG).unwrap_or_default();
-    if !path.is_file() || previous == content {
+    let [old, new] = [previous.as_slice(), content].map(|content| settings(&path, content));
+    let is_damaged_config = old.is_none() && new.is_some();
+    let [old, new] = [old, new].map(Option::unwrap_or_default);
+    let mut dropped_settings: Vec<String> = old.difference(&new).map(|(name, _)| name.clone()).collect();
+    dropped_settings.dedup();
+
+    let is_changed = path.is_file() && previous != content;
+    let is_worth_a_copy = copies == Copies::All || is_damaged_config || !dropped_settings.is_empty();
+    if !is_changed || !is_worth_a_copy {
         replace_shared(&path, content)?;
         return Ok(None);
     }
 
     let copy = files::keep_copy(&path).map_err(|error| WriteError::Unwritable(path.clone(), error))?;
     replace_shared(&path, content)?;
-
-    let [old, new] = [previous.as_slice(), content].map(|content| settings(&path, content));
-    let mut dropped_settings: Vec<String> = old.difference(&new).map(|(name, _)| name.clone()).collect();
-    dropped_settings.dedup();
     Ok(Some(ReplacedFile { path, copy, dropped_settings }))
 }
 
@@ -45,15 +59,13 @@ pub(super) fn replace_keeping_copy(
 /// because a server's position changes with the members.
 type Settings = BTreeSet<(String, String)>;
 
-/// Returns the settings of a file, or none if the file is not a configuration.
-fn settings(path: &Path, content: &[u8]) -> Settings {
+/// Returns the settings of a file, or `None` if the file is not a configuration.
+fn settings(path: &Path, content: &[u8]) -> Option<Settings> {
+    let text = Text::decode(content).ok()?;
+    let (document, _) = config::read::<Value>(path, &text).ok()?;
     let mut settings = Settings::new();
-    if let Ok(text) = Text::decode(content)
-        && let Ok((document, _)) = config::read::<Value>(path, &text)
-    {
-        add_settings(&mut settings, &[], &document);
-    }
-    settings
+    add_settings(&mut settings, &[], &document);
+    Some(settings)
 }
 
 /// Adds the settings within `value`, to which `keys` lead from the top of the file.
