@@ -118,7 +118,20 @@ impl ConsoleFile {
             document.to_string()
         };
         let text = self.with_servers(&self.entries.iter().map(text).collect::<Vec<_>>())?;
-        prepare_replacement(ConfigFile::open_or_create(path, "")?, &text, ChangeKind::Server)
+        let file = ConfigFile::open_or_create(path, "")?;
+
+        // The template names a client certificate, too, but that file normally does not exist.
+        let is_dropped = |old: &ServerConfig| {
+            old.certificate.exists()
+                && self.entries.iter().all(|new| new.server.certificate != old.certificate)
+        };
+        let drops_certificate = entries_in(&file, file.text()).iter().any(is_dropped);
+
+        let mut replacement = prepare_replacement(file, &text, ChangeKind::Server)?;
+        if drops_certificate {
+            replacement.removed.push("the client certificate".to_owned());
+        }
+        Ok(replacement)
     }
 
     fn entry_at(&self, address: &HostPort) -> Option<&ServerEntry> {
@@ -150,17 +163,19 @@ fn prepare_replacement(
     text: &str,
     change: ChangeKind,
 ) -> Result<Replacement, ConfigureError> {
-    let entries = |text| {
-        Config::from_text(file.path(), text).map(|config| config.entries().to_vec()).unwrap_or_default()
-    };
-    let before = entries(file.text());
-    let after = entries(text);
+    let before = entries_in(&file, file.text());
+    let after = entries_in(&file, text);
     let mut replacement = file.replace_with(text, change)?;
     if before.len() > 1 {
         let removed = before.iter().filter(|old| !after.iter().any(|new| new.is_at(&old.hostname, old.port)));
         replacement.removed = removed.map(|old| format!("{}:{}", old.hostname, old.port)).collect();
     }
     Ok(replacement)
+}
+
+/// Returns the entries that the file has with this text, or none if the text is not a configuration.
+fn entries_in(file: &ConfigFile, text: &str) -> Vec<ServerConfig> {
+    Config::from_text(file.path(), text).map(|config| config.entries().to_vec()).unwrap_or_default()
 }
 
 /// The key of the array of servers in the file.

@@ -65,7 +65,7 @@ pub struct Replacement {
     change: ChangeKind,
     /// `None` if the file already has the new text.
     staged: Option<StagedFile>,
-    /// The servers that the replacement removes from the file, each as `host:port`.
+    /// What the replacement removes from the file: servers, each as `host:port`, and the client certificate.
     pub(super) removed: Vec<String>,
 }
 
@@ -136,7 +136,8 @@ impl Replacement {
         }
     }
 
-    /// Replaces the file, unless it is unchanged. Returns a warning if servers were removed, or if there is no backup.
+    /// Replaces the file, unless it is unchanged. Returns a warning if servers or the client certificate were removed,
+    /// or if there is no backup.
     ///
     /// # Errors
     ///

@@ -19,9 +19,9 @@ use crate::generate::{Artifact, ManualSection, generate};
 
 /// Writes the addresses of HSMs, or the client certificate, into the configuration files
 ///
-/// All other settings are preserved, with their order and formatting. Each file is replaced atomically, and a backup is
-/// kept beside it (.bak, .bak2, …); a file that would not change is not touched. If a file or the HSM's response is
-/// invalid, no file is changed.
+/// All other settings are preserved, with their order and formatting, except that --cluster replaces all of
+/// cloudhsm_mgmt_util.cfg. Each file is replaced atomically, and a backup is kept beside it (.bak, .bak2, …); a file
+/// that would not change is not touched. If a file or the HSM's response is invalid, no file is changed.
 ///
 /// If only one of --client-config and --cmu-config is given, the other file is neither read nor changed, unless -m or
 /// --cmu needs it. Before an HSM lists the members of its cluster, it is authenticated with the CA certificate named in
@@ -48,7 +48,7 @@ struct Arguments {
     cmu: Option<String>,
 
     /// Install the configuration files and customerCA.crt of an hsmd cluster where scripts expect them, creating any
-    /// missing files
+    /// missing files; this replaces all of cloudhsm_mgmt_util.cfg, so run --ssl afterwards
     #[arg(long, value_name = "DIR")]
     cluster: Option<PathBuf>,
 

@@ -249,6 +249,25 @@ fn a_client_certificate_goes_to_every_server() {
 }
 
 #[test]
+fn installing_a_cluster_again_names_the_file_that_has_the_client_certificate() {
+    assert_installed("openssl");
+    let cluster = Cluster::new(2);
+    let files = Files::new();
+    let install = || files.configure(&["--cluster", utf8(&cluster.path(""))]).with_code(0).stderr;
+    fs::copy("config/cloudhsm_mgmt_util.cfg", &files.console).unwrap();
+    assert_eq!(install(), "");
+    files.create_certificate("mine");
+    files.configure_here(&["--ssl", "--pkey", "mine.key", "--cert", "mine.crt"]).with_code(0);
+
+    let warning = install();
+
+    let (_, kept) =
+        warning.split_once("the client certificate; the previous file is kept as ").expect(&warning);
+    assert!(fs::read_to_string(kept.trim_end()).unwrap().contains("mine.key"));
+    assert_eq!(install(), "");
+}
+
+#[test]
 fn an_unusable_client_certificate_is_refused() {
     assert_installed("openssl");
     let files = Files::new();
