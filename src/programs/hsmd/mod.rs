@@ -314,6 +314,9 @@ fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(),
 
 fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
     let backup = read_backup(file, key_file)?;
+    // Reading accepts a backup with invalid certificates, so that its keys can still be restored.
+    backup.verify().map_err(|defect| HsmdError::Unrestorable(file.to_owned(), defect))?;
+
     let (users, keys) = backup.hsm.counts();
     let hsm = &backup.hsm.identity().hsm_id;
     print(&format!(

@@ -138,3 +138,23 @@ fn a_backup_with_an_empty_key_file_is_reported() {
         assert_unrestorable(&cluster, name);
     }
 }
+
+#[test]
+fn a_backup_with_an_invalid_certificate_is_reported_and_can_be_repaired() {
+    const GARBLED: &str = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+    for (name, content) in [("cluster.crt", ""), ("customerCA.crt", ""), ("cluster.crt", GARBLED)] {
+        let cluster = Cluster::new(1);
+        let file = cluster.path("hsm0").join(name);
+        let valid = fs::read(&file).unwrap();
+        fs::write(file, content).unwrap();
+
+        for line in [BACK_UP, "check-backup backup"] {
+            let log = beside(&cluster, line).with_code(1).stderr;
+            assert!(log.contains(&format!("{name} is not a valid certificate")), "{log}");
+        }
+
+        let restored = Cluster::clone_of(&cluster.path("../backup"), 1);
+        fs::write(restored.path("hsm0").join(name), valid).unwrap();
+        restored.run();
+    }
+}

@@ -24,6 +24,8 @@ use crate::storage::store::{self, Store};
 use crate::storage::vault::{self, CryptoError, Family, MasterKey, Vault, random_key};
 use files::{ReadError, limit, os_error_text, unreadable};
 use hsm::Hsm;
+use wire::anchor::Anchor;
+use wire::{certificate, pem_file};
 
 /// The contents of a backup.
 #[expect(missing_docs, reason = "the types are self-explanatory")]
@@ -88,6 +90,10 @@ pub enum BackupDefect {
     InvalidKeyFile(&'static str),
     #[error("the backup has the file {0:?}, which belongs in no backup")]
     UnexpectedFile(String),
+    #[error(
+        "the HSM's {0} is not a valid certificate; an HSM from this backup starts only after you replace that file"
+    )]
+    InvalidCertificateFile(&'static str),
 }
 
 /// The magic bytes of a backup. The digit is the format version.
@@ -157,7 +163,8 @@ impl Backup {
         Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
 
-    /// Reads a backup, and [verifies](Self::verify) that it can be restored.
+    /// Reads a backup, and [verifies](Self::verify) that it can be restored, but accepts invalid certificates. The
+    /// backup may be the only copy of its keys, and the certificates can be replaced after the restoration.
     ///
     /// # Errors
     ///
@@ -178,7 +185,7 @@ impl Backup {
         let plaintext = vault::open_with(&secret, magic, sealed).ok_or_else(undecryptable)?;
         // The contents are authentic, so if they cannot be decoded, a later release wrote them.
         let content = decode(&plaintext).ok_or_else(|| with_path(BackupError::Newer))?;
-        match content.verify() {
+        match content.verify_without_certificates() {
             Ok(()) => Ok(content),
             Err(BackupDefect::UndecryptableKeys | BackupDefect::InvalidKeyFile(MASTER | FAMILY)) => {
                 Err(with_path(BackupError::Keys))
@@ -195,6 +202,22 @@ impl Backup {
     ///
     /// Returns the first defect that is found.
     pub fn verify(&self) -> Result<(), BackupDefect> {
+        self.verify_without_certificates()?;
+
+        // An HSM reads its certificates in the same way when it starts. Their dates are not checked here, because an
+        // expired certificate can be renewed.
+        let chain = |name: &str| pem_file::chain(Path::new(name), self.files.get(name)?).ok();
+        let own_chain = chain(CERTIFICATE).unwrap_or_default();
+        if own_chain.first().is_none_or(|own| certificate::parse(own).is_err()) {
+            return Err(BackupDefect::InvalidCertificateFile(CERTIFICATE));
+        }
+        if chain(CA).is_none_or(|chain| Anchor::from_chain(&chain, Path::new(CA)).is_err()) {
+            return Err(BackupDefect::InvalidCertificateFile(CA));
+        }
+        Ok(())
+    }
+
+    fn verify_without_certificates(&self) -> Result<(), BackupDefect> {
         let expected = file_names(&self.settings);
         if let Some(name) = self.files.keys().find(|name| !expected.contains(name.as_str())) {
             return Err(BackupDefect::UnexpectedFile(name.clone()));
