@@ -11,7 +11,9 @@ mod next;
 mod rejections;
 mod service;
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
+use std::fs;
 use std::io::{Write, stdin};
 use std::net::SocketAddr;
 use std::panic;
@@ -29,6 +31,7 @@ use hsmd::provisioning::backup::{self, Backup};
 use hsmd::provisioning::init::{self};
 use hsmd::provisioning::unlock;
 use hsmd::provisioning::zeroize::ZeroizeTarget;
+use hsmd::storage::directory::{FAMILY, KEY, MASTER, STORE};
 use hsmd::storage::settings::HashCost;
 use monitoring::ready;
 use next::Users;
@@ -372,7 +375,24 @@ fn zeroize(dir: &Path) -> Result<(), HsmdError> {
     }
     ignore_signals()?;
     target.zeroize()?;
+
+    for copy in copies_in(dir) {
+        console::report(&format!(
+            "hsmd: warning: {} was not erased, and may still have the HSM's users or keys; delete it unless you \
+             need it",
+            copy.display()
+        ));
+    }
     print(&format!("Zeroized {hsm_id}\n"))
+}
+
+/// Returns the copies of a store that lie in an HSM's directory, such as `hsm.redb.bak`, and any backups there.
+fn copies_in(dir: &Path) -> BTreeSet<PathBuf> {
+    let is_own = |path: &Path| [STORE, MASTER, FAMILY, KEY].iter().any(|name| path.ends_with(name));
+    // A damaged copy may have lost the signature by which `is_store` recognizes it.
+    let is_named_after_store = |path: &Path| path.file_stem().is_some_and(|stem| stem == STORE);
+    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    paths.filter(|path| !is_own(path) && (files::is_store(path) || is_named_after_store(path))).collect()
 }
 
 fn print(text: &str) -> Result<(), HsmdError> {

@@ -9,6 +9,7 @@ use testutils::test_keys::rsa_key;
 
 use crate::consistency::replication::{key_listings, keys_of, run_as_co, singlecmd, start_two_hsms};
 use crate::daemon::certificates::openssl;
+use crate::hints::followed_hints::between;
 
 fn zeroize(cluster: &Cluster, typed: &str) -> Exited {
     run(&mut hsmd(&["zeroize", utf8(&cluster.path("hsm1"))]), &format!("{typed}\n"))
@@ -131,6 +132,22 @@ fn an_hsm_that_only_looks_uninitialized_keeps_a_copy_of_its_store() {
     fs::rename(dir.join("hsm.redb.bak"), dir.join("hsm.redb")).unwrap();
     let _second = cluster.run_hsm(1);
     assert!(run_as_co(&cluster, "listUsers").with_code(0).stdout.contains("only_here"));
+}
+
+#[test]
+fn zeroizing_names_the_copies_that_it_leaves() {
+    let cluster = Cluster::new(2);
+    let id = format!("hsm-{}", between(&zeroize(&cluster, "").stdout, "hsm-", " "));
+    let backup = cluster.path("hsm1/old");
+    run(&mut hsmd(&["backup", utf8(&cluster.path("hsm1")), "--out", utf8(&backup)]), "").with_code(0);
+    fs::copy(cluster.path("hsm1/hsm.redb"), cluster.path("hsm1/hsm.redb.bak")).unwrap();
+    fs::write(cluster.path("hsm1/hsm.redb.bak2"), "damaged").unwrap();
+
+    let log = zeroize(&cluster, &id).with_code(0).stderr;
+
+    let named: Vec<_> = log.lines().map(|line| between(line, "hsm1/", " was not erased")).collect();
+    assert_eq!(named, ["hsm.redb.bak", "hsm.redb.bak2", "old", "old.key"]);
+    assert!(named.iter().all(|name| cluster.path("hsm1").join(name).exists()));
 }
 
 #[test]
