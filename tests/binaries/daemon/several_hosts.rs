@@ -84,3 +84,35 @@ fn a_member_with_the_store_of_another_cluster_stays_removable() {
 
     assert_eq!(node_ids(&cluster, "hsm0"), [0]);
 }
+
+#[test]
+fn a_directory_with_another_clusters_hsm_counts_as_unreadable_and_stays_unchanged() {
+    // The other cluster has more members, so its HSM's list of members is the longest.
+    for (nodes, foreign, target, left) in
+        [(2, "hsm3", 1, &[0][..]), (3, "hsm2", 1, &[0, 2]), (3, "hsm3", 2, &[0, 1])]
+    {
+        let cluster = Cluster::new(nodes);
+        fs::remove_dir_all(cluster.path("hsm1")).unwrap();
+        fs::rename(Cluster::new(4).path(foreign), cluster.path("hsm1")).unwrap();
+
+        let removed = remove(&cluster, &format!("hsm{target}")).with_code(0);
+
+        assert!(removed.stdout.contains(&cluster.address(target)), "{}", removed.stdout);
+        assert_eq!(removed.stderr, "");
+        assert_eq!(node_ids(&cluster, "hsm0"), left);
+        assert_eq!(node_ids(&cluster, if target == 1 { "hsm1.removed" } else { "hsm1" }), [0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn a_damaged_store_is_removed_without_the_text_of_a_panic() {
+    let cluster = Cluster::new(2);
+    let store = cluster.path("hsm1/hsm.redb");
+    let mut bytes = fs::read(&store).unwrap();
+    bytes[4096..].fill(0xa5);
+    fs::write(&store, bytes).unwrap();
+
+    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm1"))]), "").with_code(1).stderr;
+    assert!(audit.contains("damaged") && !audit.contains("panicked"), "{audit}");
+    assert_eq!(remove(&cluster, "hsm1").with_code(0).stderr, "");
+}

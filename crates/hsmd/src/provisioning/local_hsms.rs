@@ -5,10 +5,10 @@
 //! that was made on another host. If node 1 of four was removed there, the positions pair `hsm2` with node 3.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::backup::read_hsm;
-use crate::storage::directory::{DirectoryError, numbered_directories, read_settings};
+use crate::storage::directory::{DirectoryError, numbered_directories, read_cluster_name, read_settings};
 use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
 use protocol::device::Member;
@@ -38,11 +38,19 @@ impl LocalHsm {
 }
 
 impl LocalHsms {
-    pub(super) fn read(cluster: &Path, removed: &Removed) -> Result<Self, DirectoryError> {
+    /// Reads the directories. Those in `foreign` have another cluster's HSMs, whose node IDs mean nothing here, so they
+    /// count as unreadable.
+    pub(super) fn read(
+        cluster: &Path,
+        removed: &Removed,
+        foreign: &[PathBuf],
+    ) -> Result<Self, DirectoryError> {
         let mut hsms = Vec::new();
         for directory in numbered_directories(cluster)? {
             let name = directory.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            if removed.find(&name).is_none() {
+            if foreign.contains(&directory) {
+                hsms.push(LocalHsm { name, node_id: None, is_id_from_store: false });
+            } else if removed.find(&name).is_none() {
                 hsms.push(LocalHsm::read(name, &directory));
             }
         }
@@ -97,6 +105,27 @@ impl LocalHsms {
         let is_shared = self.0.iter().any(|other| other.name != hsm.name && other.node_id == hsm.node_id);
         if is_shared { None } else { hsm.node_id }
     }
+}
+
+/// Returns those of a cluster's `directories` that have an HSM of another cluster, such as a clone.
+///
+/// Only the HSMs record which cluster they belong to, so the cluster is taken to be the one that most of them name. If
+/// there is a tie, the HSM in `leaving`, which the user wants to remove, is the foreign one.
+pub(super) fn foreign_directories(
+    directories: &[PathBuf],
+    removed: &Removed,
+    leaving: &Path,
+) -> Vec<PathBuf> {
+    let with_name = |directory: &PathBuf| Some((directory.clone(), read_cluster_name(directory).ok()?));
+    let is_removed = |directory: &Path| removed.0.iter().any(|entry| directory.ends_with(&entry.directory));
+    let current = directories.iter().filter(|directory| !is_removed(directory));
+    let named: Vec<(PathBuf, Vec<u8>)> = current.filter_map(with_name).collect();
+
+    let count = |name: &Vec<u8>| named.iter().filter(|(_, other)| other == name).count();
+    let own = named.iter().max_by_key(|(directory, name)| (count(name), directory != leaving));
+    let Some((_, own_name)) = own else { return Vec::new() };
+
+    named.iter().filter(|(_, name)| name != own_name).map(|(directory, _)| directory.clone()).collect()
 }
 
 /// Returns the node ID of the member whose address is exactly the one on which the HSM with these settings listens.

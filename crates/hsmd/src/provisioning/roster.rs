@@ -12,7 +12,7 @@ use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
-use super::local_hsms::LocalHsms;
+use super::local_hsms::{LocalHsms, foreign_directories};
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
@@ -111,7 +111,7 @@ pub enum RosterError {
 /// Fails if the cluster is incomplete or full, its members disagree about the users, or a file cannot be
 /// written.
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
-    let roster = Roster::open(cluster)?;
+    let roster = Roster::open(cluster, None)?;
     let others = hsm_directories(cluster)?;
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
     let read_donor = || match &new.donor {
@@ -145,9 +145,9 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
 /// Fails if the HSM is not a member, cannot be identified, is the last one or is running, or if a file cannot be
 /// written.
 pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterError> {
-    let mut roster = Roster::open(cluster)?;
-    roster.pair_by_node_id(name)?;
     let directory = cluster.join(name);
+    let mut roster = Roster::open(cluster, Some(&directory))?;
+    roster.pair_by_node_id(name)?;
     // If the member is already recorded as removed, this call repeats an earlier removal, which may have been
     // interrupted.
     let member = match roster.removed.find(name) {
@@ -166,11 +166,9 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
 
     let renamed = cluster.join(format!("{name}.removed"));
     if directory.is_dir() {
-        // The removed HSM may be started again, with users and keys that the cluster has deleted by then. So make it a
-        // separate cluster, under a random name. A new random HSM ID serves as that name.
-        set_cluster_name(&directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
-        // Ignore a failure: if the settings are damaged, the HSM cannot start anyway.
-        drop(set_members(&directory, std::slice::from_ref(&member)));
+        if !roster.foreign.contains(&directory) {
+            detach(&directory, &member)?;
+        }
         // Loses nothing: a directory can replace only an empty directory.
         fs::rename(&directory, &renamed).map_err(|error| WriteError::Unwritable(renamed.clone(), error))?;
     }
@@ -185,18 +183,30 @@ pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterErro
     })
 }
 
+/// Makes a removed HSM a separate cluster, because it may be started again, with users and keys that its former cluster
+/// has deleted by then.
+fn detach(directory: &Path, member: &Member) -> Result<(), RosterError> {
+    // A new random HSM ID serves as the name of the separate cluster.
+    set_cluster_name(directory, identity(Names::Random, member.node_id)?.hsm_id.as_bytes())?;
+    // Ignore a failure: if the settings are damaged, the HSM cannot start anyway.
+    drop(set_members(directory, std::slice::from_ref(member)));
+    Ok(())
+}
+
 /// The members of a cluster directory, locked against changes by other processes.
 struct Roster {
     cluster: PathBuf,
     entries: Vec<MemberEntry>,
     removed: Removed,
+    /// The members' directories that have an HSM of another cluster. Their files are neither used nor changed.
+    foreign: Vec<PathBuf>,
     _lock: File,
 }
 
 impl Roster {
     /// Locks and reads the list of members. Settings that cannot be read are skipped, because the member to remove may
-    /// have lost its settings. One HSM's settings suffice.
-    fn open(cluster: &Path) -> Result<Self, RosterError> {
+    /// have lost its settings. One HSM's settings suffice. `leaving` is the directory of that member, if there is one.
+    fn open(cluster: &Path, leaving: Option<&Path>) -> Result<Self, RosterError> {
         if cluster.join(SETTINGS).exists() {
             return Err(RosterError::SingleHsm(cluster.to_owned()));
         }
@@ -204,19 +214,23 @@ impl Roster {
         let lock = File::open(cluster).and_then(|file| file.lock().map(|()| file));
         let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
         let removed = read_removed(cluster)?;
-        let lists = directories.iter().filter_map(|directory| read_settings(directory).ok());
+        let foreign =
+            leaving.map(|leaving| foreign_directories(&directories, &removed, leaving)).unwrap_or_default();
+
+        let own = directories.iter().filter(|directory| !foreign.contains(directory));
+        let lists = own.filter_map(|directory| read_settings(directory).ok());
         // After an interrupted addition, only some lists have the new member, so take the longest list.
         let members = lists.map(|settings| removed.remaining(settings.members)).max_by_key(Vec::len);
         let members = members.ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
         let entry = |(directory, member)| MemberEntry { directory, member };
         let entries = removed.directories().zip(members).map(entry).collect();
-        Ok(Self { cluster: cluster.to_owned(), entries, removed, _lock: lock })
+        Ok(Self { cluster: cluster.to_owned(), entries, removed, foreign, _lock: lock })
     }
 
     /// Corrects the entries, which `open` has paired by position, if the node IDs of the local HSMs contradict them.
     /// Fails if it is then unknown which member has the directory with the name `target`.
     fn pair_by_node_id(&mut self, target: &str) -> Result<(), RosterError> {
-        let local = LocalHsms::read(&self.cluster, &self.removed)?;
+        let local = LocalHsms::read(&self.cluster, &self.removed, &self.foreign)?;
         if !local.contradict(&self.entries) {
             return Ok(());
         }
@@ -281,7 +295,9 @@ impl Roster {
 
     /// Updates the list in the settings of every member whose directory is present.
     fn write_lists(&self, member: &Member, change: Change) -> Result<(), RosterError> {
-        for directory in self.directories().filter(|directory| directory.is_dir()) {
+        for directory in
+            self.directories().filter(|directory| directory.is_dir() && !self.foreign.contains(directory))
+        {
             let mut members = read_settings(&directory)?.members;
             members.retain(|other| other.node_id != member.node_id);
             members.extend((change == Change::Add).then(|| member.clone()));

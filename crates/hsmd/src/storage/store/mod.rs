@@ -17,6 +17,7 @@ mod header;
 mod journal;
 mod opening;
 mod overlay;
+mod quiet_panics;
 mod tables;
 mod unsynced;
 

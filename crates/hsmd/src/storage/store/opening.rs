@@ -19,6 +19,7 @@ use redb::{
 use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
+use super::quiet_panics::with_quiet_panics;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
 use super::unsynced::Unsynced;
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
@@ -127,7 +128,7 @@ impl Store {
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
         lock(|| file.try_lock_shared())?;
-        Self::verify(&builder(), file, path)
+        with_quiet_panics(|| Self::verify(&builder(), file, path))
     }
 
     /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
