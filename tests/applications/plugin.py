@@ -110,3 +110,23 @@ def test_a_marker_that_the_session_cluster_does_not_meet_is_a_warning(pytester: 
     result = pytester.runpytest_subprocess("-p", "pytest_cloudhsm")
     result.assert_outcomes(passed=3, warnings=1)
     result.stdout.fnmatch_lines(["*::test_differs", "*ignores the marker's mode='FIPS': *"])
+
+
+def test_the_only_mode_of_hsm1_is_no_warning(pytester: pytest.Pytester) -> None:
+    pytester.makeini("[pytest]\ncloudhsm_hsm_type = hsm1.medium")
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.mark.cloudhsm(mode="FIPS")
+        def test_agrees(cloudhsm_session):
+            pass
+
+        @pytest.mark.cloudhsm(hsm_type="hsm1.medium", mode="fips")
+        def test_agrees_in_lower_case(cloudhsm_session):
+            pass
+
+        @pytest.mark.cloudhsm(mode="NON_FIPS")
+        def test_differs(cloudhsm_session):
+            pass
+    """)
+    pytester.runpytest_subprocess("-p", "pytest_cloudhsm").assert_outcomes(passed=3, warnings=1)

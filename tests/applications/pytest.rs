@@ -31,5 +31,5 @@ fn the_example_of_the_manual_passes() {
 fn options_errors_warnings_and_cleanup() {
     needs!("pytest");
     let output = shell(&format!(r#"{PYTEST} "$PROJECT/tests/applications/plugin.py""#));
-    assert!(output.stdout.contains("7 passed"), "{}", output.stdout);
+    assert!(output.stdout.contains("8 passed"), "{}", output.stdout);
 }

@@ -89,6 +89,10 @@ def _markers(test: pytest.Item) -> list[pytest.Mark]:
 
 def _comparable(config: pytest.Config, name: str, value: object) -> str:
     """Returns a text that is equal for two spellings of an option's value, such as 3 and "3"."""
+    if name == "mode":
+        # hsm1.medium has only FIPS mode, which need not be named. `hsmd exec` takes a mode in any case.
+        default = "FIPS" if config.getini("cloudhsm_hsm_type") == "hsm1.medium" else None
+        return str(value or default).upper()
     if value is None:
         return str(_DEFAULTS.get(name))
     return str(config.rootpath / str(value)) if name == "setup" else str(value)
