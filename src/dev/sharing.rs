@@ -13,6 +13,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use super::pairing::pair;
+use files::config::Config;
 use hsmd::faults::Injector;
 use hsmd::storage::directory::{CONFIG, DirectoryError, STORE, hsm_directories};
 
@@ -21,8 +23,8 @@ const SOCKETS: &str = "dev.json";
 /// The address that is published for an HSM whose server is disabled. Nothing can listen on port 0.
 pub(super) const NOT_STARTED: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
-/// Returns the injectors of faults for the HSMs in a directory. If a development cluster runs there, the HSMs of its
-/// disabled servers are left out, as they are when its programs number the servers.
+/// Returns the injectors of faults for the HSMs in a directory. If a development cluster runs there, they are numbered
+/// as its programs number the servers: in the order of the configuration, and without the disabled servers.
 #[cfg_attr(not(feature = "service"), expect(dead_code, reason = "only the program hsmd calls this"))]
 pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryError> {
     let hsms = hsm_directories(directory)?;
@@ -31,8 +33,22 @@ pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryE
     let is_disabled = |position: usize| {
         sockets.get(position) == Some(&NOT_STARTED) && hsms.get(position).is_some_and(|hsm| is_stopped(hsm))
     };
-    let all = Injector::all_in(directory)?.into_iter().enumerate();
-    Ok(all.filter(|(position, _)| !is_disabled(*position)).map(|(_, injector)| injector).collect())
+    let mut positions: Vec<usize> = (0..hsms.len()).filter(|position| !is_disabled(*position)).collect();
+
+    if !sockets.is_empty()
+        && let Ok(config) = Config::load(&directory.join(CONFIG))
+    {
+        // If a server was enabled or disabled after the start, the configuration no longer describes the running HSMs.
+        let servers = pair(&config, &hsms);
+        if servers.len() == positions.len() {
+            positions = servers.iter().map(|server| server.position).collect();
+        }
+    }
+
+    // The injectors of a temporary clone follow those of the directory's own HSMs.
+    let all = Injector::all_in(directory)?;
+    let own = positions.iter().filter_map(|position| all.get(*position));
+    Ok(own.chain(all.iter().skip(hsms.len())).cloned().collect())
 }
 
 /// Publishes the addresses of the HSMs, one for each HSM directory.

@@ -46,6 +46,18 @@ fn joined_programs_clones_and_faults_skip_a_disabled_server() {
 }
 
 #[test]
+fn a_fault_has_the_consoles_numbers_after_the_servers_were_reordered() {
+    let cluster = marked_cluster();
+    edit_servers(&cluster, |servers| servers.rotate_left(1));
+    let _host = start_host(&cluster);
+    assert_eq!(marks(&cluster, ""), ["hsm1", "hsm2", "hsm0"]);
+
+    run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), "server 0 lacks CU hsm1"]), "").with_code(0);
+
+    assert_eq!(marks(&cluster, ""), ["hsm2", "hsm0"]);
+}
+
+#[test]
 fn a_joined_program_skips_a_server_that_was_disabled_after_the_start() {
     let cluster = marked_cluster();
     let _host = start_host(&cluster);
