@@ -176,13 +176,15 @@ impl Sandbox {
     }
 }
 
+/// Makes a command name its default net, so that the sandbox can replace that net.
 fn with_net(line: &str) -> String {
-    match line.strip_prefix("hsmd cluster init ") {
-        Some(options) if !options.contains("--net ") && !options.contains("--host ") => {
-            format!("hsmd cluster init --net 127.0.1.0 {options}\n")
+    let has_addresses = line.contains("--net ") || line.contains("--host ");
+    for (command, net) in [("hsmd cluster init ", "127.0.1.0"), ("hsmd cluster clone ", "127.0.2.0")] {
+        if !has_addresses && let Some(options) = line.strip_prefix(command) {
+            return format!("{command}--net {net} {options}\n");
         }
-        Some(_) | None => format!("{line}\n"),
     }
+    format!("{line}\n")
 }
 
 /// Runs a script with the programs in the path, and returns what it prints.

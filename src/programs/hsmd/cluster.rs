@@ -1,4 +1,4 @@
-//! `hsmd cluster`: creates and initializes clusters, and changes their members.
+//! `hsmd cluster`: creates, clones and initializes clusters, and changes their members.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use hsmd::provisioning::client_files::{
     BundleError, OtherBundle, ReplacedFile, overwrite_bundle, write_bundle_and_report,
 };
 use hsmd::provisioning::clone::clone_cluster_with;
+use hsmd::provisioning::direct_clone::{self, NewClone};
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
@@ -56,6 +57,8 @@ pub(super) enum Command {
         #[arg(long, requires = "from_backup", hide_short_help = true)]
         first_node: Option<u32>,
     },
+    /// Create a clone of a running or stopped cluster, with the same users, keys and CA
+    Clone(CloneArguments),
     /// Write the CA certificate and the client configurations, without secrets, for another host or container
     Bundle {
         /// Cluster directory
@@ -111,6 +114,30 @@ pub(super) enum Command {
     },
 }
 
+#[derive(clap::Args)]
+pub(super) struct CloneArguments {
+    /// Cluster directory, or the data directory of the HSM to copy
+    source: PathBuf,
+    /// Directory to create
+    #[arg(long)]
+    dir: PathBuf,
+    /// Number of HSMs [default: as many as the source has]
+    #[arg(long)]
+    nodes: Option<u32>,
+    /// First node ID; IDs must be unique in a clone family [default: after the source cluster's]
+    #[arg(long)]
+    first_node: Option<u32>,
+    /// Base address; the HSMs get the addresses that follow it [default: the first free net from 127.0.2.0]
+    #[arg(long)]
+    net: Option<Ipv4Addr>,
+    /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
+    #[arg(long, conflicts_with = "net", value_parser = parse_host)]
+    host: Option<String>,
+    /// Port of the HSMs; with --host, the first port [default: 2225, or a free port if other addresses do not suffice]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    port: Option<u16>,
+}
+
 pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     ignore_signals()?;
     match command {
@@ -134,6 +161,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                 None => next::print_start_steps("Created", &dir, Users::New),
             }
         }
+        Command::Clone(arguments) => clone(arguments),
         Command::Bundle { dir, out, force } => {
             let policy = if force { OtherBundle::Replace } else { OtherBundle::Keep };
             bundle(&dir, &out, policy)
@@ -163,6 +191,22 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     }
 }
 
+fn clone(
+    CloneArguments { source, dir, nodes, first_node, net, host, port }: CloneArguments,
+) -> Result<(), HsmdError> {
+    let address_option = if host.is_some() { "--port" } else { "--net" };
+    let mut new = NewClone::default();
+    new.nodes = nodes;
+    new.first_node = first_node;
+    new.net = net;
+    new.host = host;
+    new.port = port;
+
+    let members = direct_clone::create(&source, &dir, &new)?;
+    next::print_start_steps("Created", &dir, Users::OfSource)?;
+    next::print_clone_steps(&source, &dir, &members, address_option)
+}
+
 /// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with
 /// `OtherBundle::Keep` a warning says so. `OtherBundle::Replace` stands for `--force`.
 fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> {
@@ -183,6 +227,7 @@ fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> 
         }
         written => written?,
     }
+
     if let Some(sockets) = &sockets {
         report(&format!("hsmd: {}", only_for_this_run(sockets)));
     }

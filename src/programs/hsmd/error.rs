@@ -9,6 +9,7 @@ use hsmd::auditing::segment::SegmentError;
 use hsmd::faults::{FaultSpec, InjectError};
 use hsmd::provisioning::backup::{BackupDefect, BackupError};
 use hsmd::provisioning::client_files::BundleError;
+use hsmd::provisioning::direct_clone::CloneError;
 use hsmd::provisioning::init::InitError;
 use hsmd::provisioning::initialize::InitializeError;
 use hsmd::provisioning::roster::RosterError;
@@ -60,6 +61,8 @@ pub(super) enum HsmdError {
     Backup(#[from] BackupError),
     #[error(transparent)]
     Bundle(#[from] BundleError),
+    #[error(transparent)]
+    Clone(#[from] CloneError),
     #[error(transparent)]
     ClusterMode(#[from] ClusterModeError),
     #[error(transparent)]

@@ -95,7 +95,7 @@ enum Command {
         #[arg(long, default_value_t = 0)]
         node_id: u32,
     },
-    /// Create and initialize clusters
+    /// Create, clone and initialize clusters
     #[command(subcommand)]
     Cluster(cluster::Command),
     /// Run all HSMs of a cluster, or a single HSM, until SIGTERM or SIGINT
@@ -228,13 +228,10 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     }
 }
 
-/// Corrects the tip in clap's usage error. `clone` and `restore` are not subcommands, so the tip names the commands
+/// Corrects the tip in clap's usage error. There is no `hsmd clone` and no `restore`, so the tip names the commands
 /// that do their job.
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
-    // A clone runs beside its source, and so needs other addresses than the default ones. A restored cluster takes the
-    // addresses of the lost one.
-    const CLONE: &str = "to clone a cluster, run `hsmd backup SOURCE/hsm0 --out FILE`, and then \
-                         `hsmd cluster init --dir DIR --from-backup FILE --net 127.0.2.0`";
+    const CLONE: &str = "to clone a cluster, run `hsmd cluster clone SOURCE --dir DIR`";
     const RESTORE: &str = "to restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
 
     match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {

@@ -1,7 +1,8 @@
 //! Prints what to do next after an `hsmd` command, because most commands are one step of several.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use files::config::Config;
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::roster::MembershipChange;
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG, hsm_directories, read_settings};
@@ -10,6 +11,7 @@ use protocol::device::Member;
 use super::error::HsmdError;
 use super::print;
 use crate::console;
+use crate::dev::temporary_sockets;
 use crate::sanitize::shell_argument;
 
 /// The users that new HSMs start with.
@@ -21,6 +23,8 @@ pub(super) enum Users {
     OfBackup,
     /// The users of the cluster that the HSM has rejoined.
     OfCluster,
+    /// The users of the cluster that was cloned.
+    OfSource,
 }
 
 impl Users {
@@ -49,6 +53,7 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         }
         Users::OfBackup => "Users and passwords are those of the backup.\n",
         Users::OfCluster => "Users, passwords and keys are those of the cluster.\n",
+        Users::OfSource => "Users, passwords and keys are those of the source.\n",
     });
     if pkcs11_config.exists() {
         let pkcs11_config = shell_argument(std::path::absolute(&pkcs11_config).unwrap_or(pkcs11_config));
@@ -57,6 +62,47 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         ));
     }
     print(&steps)
+}
+
+/// Prints where a new clone's HSMs are, how to use them together with the source, and what a further clone needs.
+/// `address_option` is the option that gives such a clone other addresses.
+pub(super) fn print_clone_steps(
+    source: &Path,
+    clone: &Path,
+    members: &[Member],
+    address_option: &str,
+) -> Result<(), HsmdError> {
+    let describe =
+        |member: &Member| format!("  node ID {} at {}:{}\n", member.node_id, member.hostname, member.port);
+    let hsms: String = members.iter().map(describe).collect();
+    let source_config = if temporary_sockets(source).is_some() {
+        // The configuration in the directory of a cluster of `hsmd exec` lacks the ports on which its HSMs listen.
+        "\"$CLOUDHSM_CONSOLE_CONFIG\"".to_owned()
+    } else {
+        console_config_of(source).map_or_else(|| "SOURCE_CONFIG".to_owned(), shell_argument)
+    };
+    let next_node = members.last().map_or(0, |last| last.node_id.saturating_add(1));
+
+    print(&format!(
+        "The clone's HSMs:\n{hsms}\
+         While both clusters run:  cloudhsm_mgmt_util {source_config} {}\n\
+         A further clone needs another --first-node, such as {next_node}, and another {address_option}.\n",
+        shell_argument(clone.join(CONFIG))
+    ))
+}
+
+/// Returns the console's configuration for the directory of a cluster or of an HSM, if there is one.
+fn console_config_of(dir: &Path) -> Option<PathBuf> {
+    if dir.join(CONFIG).exists() {
+        return Some(dir.join(CONFIG));
+    }
+
+    // A member's configuration is in its cluster's directory. But the HSM may have been moved to another cluster's.
+    let path = dir.canonicalize().ok()?.with_file_name(CONFIG);
+    let config = Config::load(&path).ok()?;
+    let is_listed =
+        |member: &Member| config.servers().any(|server| server.is_at(&member.hostname, member.port));
+    read_settings(dir).ok()?.members.iter().any(is_listed).then_some(path)
 }
 
 /// Prints the next step for a new member.

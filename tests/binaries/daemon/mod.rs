@@ -4,6 +4,7 @@ mod audit;
 mod audit_interrupted;
 mod backup;
 pub(crate) mod certificates;
+mod clone;
 mod data_directory;
 mod log;
 mod long_lived;

@@ -98,6 +98,7 @@ const PROGRAMS: [Program; 6] = [
             &[],
             &["init"],
             &["cluster", "init"],
+            &["cluster", "clone"],
             &["cluster", "bundle"],
             &["cluster", "initialize"],
             &["cluster", "add-member"],

@@ -72,7 +72,7 @@ fn no_tip_turns_an_unknown_option_into_a_file() {
 
 #[test]
 fn a_guessed_subcommand_leads_to_a_clone() {
-    for guess in ["clone", "restore", "cluster clone", "cluster restore"] {
+    for guess in ["clone", "restore", "cluster restore"] {
         let home = Cluster::new(1);
         beside(&home, "hsmd cluster init --dir SOURCE").with_code(0);
         let is_restored = guess.ends_with("restore");

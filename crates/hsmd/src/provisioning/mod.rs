@@ -4,6 +4,7 @@
 //! * [`init`] creates clusters, with the keys and certificates of [`pki`].
 //! * [`initialize`](mod@initialize) installs the certificate that the owner's CA issued from a CSR.
 //! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
+//!   [`direct_clone`] does both in one step.
 //! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
 //!   [`server_lists`] then updates the client configurations in that directory.
 //! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of a [`donor`], which
@@ -15,6 +16,7 @@ pub mod backup;
 mod client_ca;
 pub mod client_files;
 pub mod clone;
+pub mod direct_clone;
 pub mod donor;
 pub mod init;
 pub mod initialize;

@@ -1,0 +1,93 @@
+//! Clones a cluster straight from its directory, with a backup that exists only in memory.
+//!
+//! The clone runs beside its source. So, unlike a cluster that is restored from a backup file, it never gets one of the
+//! source's addresses.
+
+mod addresses;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+use super::backup::BackupDefect;
+use super::clone::clone_cluster_with;
+use super::donor::{self, DonorError};
+use super::init::{InitError, MAX_NODES, Options};
+use crate::storage::directory::{DirectoryError, hsm_directories, read_settings};
+use addresses::{SourceAddresses, choose_addresses};
+use protocol::device::Member;
+
+/// Optional parameters of a clone.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct NewClone {
+    /// The number of HSMs. The default is that of the source.
+    pub nodes: Option<u32>,
+    /// The node ID of the first HSM. The default follows the source's node IDs.
+    pub first_node: Option<u32>,
+    /// The address just below that of the first HSM. The default is the first of 127.0.2.0, 127.0.3.0 and so on that
+    /// the source does not use, and where nothing listens.
+    pub net: Option<Ipv4Addr>,
+    /// A host name or address shared by all HSMs, which then have consecutive ports. It takes the place of `net`.
+    pub host: Option<String>,
+    /// The port, or with a `host` the first port. The default is 2225 or, if only another port can keep the clone
+    /// apart, the first free one of 2325, 2425 and so on.
+    pub port: Option<u16>,
+}
+
+/// An error from cloning a cluster. Nothing was created.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
+pub enum CloneError {
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
+    #[error(transparent)]
+    Donor(DonorError),
+    #[error(transparent)]
+    Init(#[from] InitError),
+    #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
+    NotInitialized(PathBuf),
+    #[error("{} and {} have different users; name the HSM to clone in place of its cluster", .0.display(), .1.display())]
+    UsersDiffer(PathBuf, PathBuf),
+    #[error("{path}: cannot be cloned: {1}", path = .0.display())]
+    Damaged(PathBuf, BackupDefect),
+    #[error(
+        "{0} may lead to the source, which clients cannot tell from its clone; choose another --net or --port"
+    )]
+    AddressOfSource(SocketAddr),
+    #[error("{0} is in use, perhaps by another clone; choose another --net or --port")]
+    AddressInUse(SocketAddr),
+}
+
+/// Creates a clone in `dir`, without starting it, and returns its members. `source` is the directory of a cluster or of
+/// one HSM, which may be running or stopped. Of a cluster, any member is copied, if all have the same users.
+///
+/// # Errors
+///
+/// Fails if the source cannot be copied, an address is taken, or a file cannot be written.
+pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, CloneError> {
+    let hsms = hsm_directories(source)?;
+    let backup = donor::any(&hsms).map_err(|error| match error {
+        // The donor's own message advises `--member`, which only the commands for members have.
+        DonorError::UsersDiffer(one, other) => CloneError::UsersDiffer(one, other),
+        DonorError::Folder(_) | DonorError::Backup(_) | DonorError::OtherCluster(_) => {
+            CloneError::Donor(error)
+        }
+    })?;
+    let mut backup = backup.ok_or_else(|| CloneError::NotInitialized(source.to_owned()))?;
+    backup.verify().map_err(|defect| CloneError::Damaged(source.to_owned(), defect))?;
+
+    let members = &backup.settings.members;
+    let nodes = new.nodes.unwrap_or(u32::try_from(members.len()).unwrap_or(u32::MAX));
+    if !(1..=MAX_NODES).contains(&nodes) {
+        return Err(InitError::Nodes(nodes).into());
+    }
+
+    let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen));
+    let taken = SourceAddresses::new(members, listeners.collect());
+    let options = Options { host: new.host.clone(), ..Options::default() };
+    let cluster = choose_addresses(&taken, new, nodes, &options)?;
+
+    clone_cluster_with(dir, &cluster, &mut backup, new.first_node, &options)?;
+    Ok(read_settings(&dir.join("hsm0"))?.members)
+}
