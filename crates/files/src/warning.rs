@@ -26,12 +26,18 @@ pub fn warn_of_line_break(password: &str) {
 }
 
 /// Returns a sentence for each part of a password that was probably not meant to belong to it:
-/// [whitespace](whitespace_notes) at either end, and quotation marks around it.
+/// [whitespace](whitespace_notes) at either end, quotation marks around it, and an option such as `-env=` at its start.
 #[must_use]
 pub fn password_notes(password: &str) -> Vec<&'static str> {
     let mut notes = whitespace_notes(password);
     if is_quoted(password.trim()) {
         notes.push("The password is enclosed in quotation marks, which are part of the password.");
+    }
+    if resembles_option(password) {
+        notes.push(
+            "The password resembles an option such as -env=NAME, but is taken literally. In cloudhsm_mgmt_util, \
+             write -env NAME, -file PATH or -fd N.",
+        );
     }
     notes
 }
@@ -41,6 +47,18 @@ fn is_quoted(text: &str) -> bool {
     const MARKS: [(char, char); 4] =
         [('"', '"'), ('\'', '\''), ('\u{201c}', '\u{201d}'), ('\u{2018}', '\u{2019}')];
     MARKS.into_iter().any(|(open, close)| text.strip_prefix(open).is_some_and(|rest| rest.ends_with(close)))
+}
+
+/// Returns whether a password looks like an option that supplies a password, joined to its value by `=`. Examples are
+/// `-env=ADMIN_PW` and `--file=pw.txt`. The management console knows no such form, and takes it for the password.
+fn resembles_option(password: &str) -> bool {
+    const NAMES: [&str; 5] = ["env", "file", "fd", "hpswd", "password"];
+    /// The hyphen, and the en dash and em dash that word processors put in its place.
+    const DASHES: [char; 3] = ['-', '\u{2013}', '\u{2014}'];
+
+    let Some((option, _)) = password.split_once('=') else { return false };
+    let name = option.trim_start_matches(DASHES);
+    option.starts_with(DASHES) && NAMES.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
 /// Returns a sentence for each end of a password that has whitespace. The whitespace is easy to overlook. But it is

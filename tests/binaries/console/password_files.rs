@@ -3,7 +3,7 @@
 use std::fs;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{console, run, utf8};
+use testutils::process::{cli, console, run, utf8};
 
 use crate::user_files::text_encodings::encodings;
 
@@ -90,6 +90,31 @@ fn quotation_marks_are_part_of_a_password_and_are_reported() {
     assert!(cluster.play(&format!("loginHSM CO admin '{CO_PASSWORD}'\n")).with_code(1).stderr.contains(note));
 }
 
+const LIKE_AN_OPTION: &str = "The secret resembles an option such as -env=NAME, but is taken literally. \
+    In cloudhsm_mgmt_util, write -env NAME, -file PATH or -fd N.";
+
+#[test]
+fn an_option_with_an_equals_sign_becomes_the_password_and_is_reported() {
+    let setup = "#! setup createUser CU alice crypto123\n";
+    for (password, warnings) in [
+        ("-env=ADMIN_PW", 2),
+        ("--env=ADMIN_PW", 2),
+        ("\u{2013}File=pw.txt", 2),
+        ("env=ADMIN_PW", 0),
+        ("-envoy=1234", 0),
+    ] {
+        let script = format!(
+            "{setup}loginHSM CO admin password1\nchangePswd CU alice {password}\ncreateUser CU bob {password}\n\
+             loginHSM CU alice {password}\n"
+        );
+        let log = run(&mut console(&["--dev", "1", "--yes"]), &script).with_code(0).stderr;
+        assert_eq!(log.matches(LIKE_AN_OPTION).count(), warnings, "{password}: {log}");
+    }
+
+    let activate = ["--dev", "1", "cluster", "activate", "--password=-env=ADMIN_PW"];
+    assert!(run(&mut cli(&activate), "").with_code(0).stderr.contains(LIKE_AN_OPTION));
+}
+
 /// A terminal shows the notes among the output, so a session that was copied from there has them.
 #[test]
 fn a_copied_session_passes_with_its_notes_about_whitespace() {
@@ -108,5 +133,6 @@ fn a_copied_session_passes_with_its_notes_about_whitespace() {
     check("The secret ends with whitespace, which is part of the secret.").with_code(0);
     check("The secret begins with whitespace, which is part of the secret.").with_code(0);
     check("The secret is enclosed in quotation marks, which are part of the secret.").with_code(0);
+    check(LIKE_AN_OPTION).with_code(0);
     check("The secret is fine.").with_code(1);
 }
