@@ -5,7 +5,7 @@ use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console, console_line, wait_for_text};
 
-use crate::tools::{CLI, CONSOLE, TOOLS};
+use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
 use crate::{LEFT, LOGGED_IN, LOGIN, UP, assert_echoed_once};
 
 #[test]
@@ -57,6 +57,32 @@ fn a_misplaced_secret_is_neither_shown_nor_recalled() {
     session.wait_for_row(PROMPT);
     session.send(UP);
     session.wait_for_row("aws-cloudhsm>help loginHSM CO admin -hpswd");
+    assert!(!session.everything().contains("sesame"), "{:?}", session.everything());
+}
+
+#[test]
+fn a_name_is_shown_again_and_recalled_after_a_correction() {
+    for (tool, typed, rest, letter, corrected) in [
+        (CONSOLE, "loginHSM CO", " alice -hpswd", 'U', "loginHSM CU alice -hpswd"),
+        (KEYS, "loginHSM -u CU -s", " alice -hpswd", 's', "loginHSM -u CU -s alice -hpswd"),
+    ] {
+        let mut session = tool.start("full");
+        session.send(&format!("{typed}{rest}{}\x7f{letter}\r", LEFT.repeat(rest.len())));
+        session.wait_for("Enter password: ");
+        assert!(session.screen().contains(corrected), "{}", session.screen());
+
+        session.send("password1\r");
+        session.wait_for(tool.prompt);
+        session.send(&format!("{UP}\x01"));
+        session.wait_for_row(&format!("{}{corrected}", tool.prompt));
+    }
+}
+
+#[test]
+fn a_password_that_replaces_the_option_of_a_valid_line_stays_hidden() {
+    let mut session = CONSOLE.start("full");
+    session.send(&format!("loginHSM CO admin -hpswd{LEFT}\x05\x17opensesame\x01\x1bd\x1bdlistUsers"));
+    session.wait_for_row("aws-cloudhsm>listUsers admin **********");
     assert!(!session.everything().contains("sesame"), "{:?}", session.everything());
 }
 

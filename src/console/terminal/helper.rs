@@ -38,6 +38,8 @@ pub(super) struct EditorHelper {
     begun: Zeroizing<String>,
     /// The words that have been secrets at any time while the current line was edited.
     secrets: RefCell<Secrets>,
+    /// The current line as it was when it last was a valid command without a secret, or else empty.
+    public_line: RefCell<Zeroizing<String>>,
     /// Set once any line has contained a secret.
     has_seen_secret: Arc<AtomicBool>,
     /// The socket from which the editor is to read, until the first call of `hint` puts it on descriptor 0.
@@ -64,6 +66,7 @@ impl EditorHelper {
             language,
             begun: Zeroizing::default(),
             secrets,
+            public_line: RefCell::default(),
             has_seen_secret: Arc::default(),
             redirect,
             position: None,
@@ -85,6 +88,7 @@ impl EditorHelper {
         self.position =
             Some(LinePosition { tty: Arc::clone(tty), prompt: prompt.to_owned(), label: label.clone() });
         self.begun = Zeroizing::new(begun.to_owned());
+        self.public_line.take();
         self.widths.take();
         Ok(())
     }
@@ -121,6 +125,10 @@ impl EditorHelper {
     fn redact_keeping_width(&self, line: &str) -> String {
         let redacted = self.redact(line);
         let has_a_secret = redacted != line;
+        if !has_a_secret && (self.language.is_kept)(line) {
+            self.public_line.replace(Zeroizing::new(line.to_owned()));
+        }
+
         let mut redacted = redacted.chars();
         line.split_inclusive(' ')
             .map(|word| {
@@ -143,8 +151,13 @@ impl EditorHelper {
     fn redact_word(&self, word: &str, shown: &str, line_has_a_secret: bool) -> String {
         let bare_word = word.trim_end_matches(' ');
         if word != shown {
-            self.has_seen_secret.store(true, Ordering::SeqCst);
-            self.secrets.borrow_mut().insert(bare_word);
+            // While the `CO` in `changePswd CO alice -hpswd` is being corrected, the line has no user type, and `alice`
+            // is in the password's place. A word of the valid command is hidden only for as long as it is there.
+            let was_public = self.public_line.borrow().split(' ').any(|public| public == bare_word);
+            if !was_public {
+                self.has_seen_secret.store(true, Ordering::SeqCst);
+                self.secrets.borrow_mut().insert(bare_word);
+            }
             return widen_stars(word, shown.chars());
         }
         let mut secrets = self.secrets.borrow_mut();
