@@ -30,13 +30,19 @@ impl Translation {
     #[must_use]
     pub fn shell_script(&self) -> String {
         let mut shebang = "#!/bin/sh".to_owned();
+        // A shell exits with the status of its last command, which would hide the failure of an earlier script. An old
+        // shell script decides for itself which failures count, so a translation with such a script remembers none.
+        let remembers_failure =
+            self.sources.len() > 1 && self.sources.iter().all(|source| source.shell.is_none());
+        let on_failure = if remembers_failure { " || cli_failure=$?" } else { "" };
+
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
             let Rendered { mut text, has_exit } = match &source.shell {
                 Some(shell) => {
                     Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
                 }
-                None => standalone(source, sessions),
+                None => standalone(source, sessions, on_failure),
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -45,8 +51,11 @@ impl Translation {
                 shebang = first_line.to_owned();
                 text = rest.to_owned();
             }
-            let is_followed = index + 1 < self.sources.len();
+            let is_followed = remembers_failure || index + 1 < self.sources.len();
             body += &if has_exit && is_followed { in_subshell(&text) } else { text };
+        }
+        if remembers_failure {
+            body = format!("cli_failure=0\n{body}exit \"$cli_failure\"\n");
         }
 
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
@@ -90,12 +99,13 @@ fn in_subshell(script: &str) -> String {
 /// Renders a script that consists only of the sessions.
 ///
 /// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
-/// on as the old tools do, and exits with that failure's status.
-fn standalone(source: &Source, sessions: &[Translated]) -> Rendered {
+/// on as the old tools do, and exits with that failure's status. A script with only one call appends
+/// `on_failure` to that call, as [`call`] describes.
+fn standalone(source: &Source, sessions: &[Translated], on_failure: &str) -> Rendered {
     // A comment or a blank line is `Same` with no lines. A session that has nothing else needs no call.
     let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
     let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
-    let on_failure = if has_several_calls { " || cli_status=$?" } else { "" };
+    let on_failure = if has_several_calls { " || cli_status=$?" } else { on_failure };
 
     let todos = source.flagged.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     // Without a call, the comments stand in the script itself, where nothing needs a backslash.

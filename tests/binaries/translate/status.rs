@@ -36,6 +36,28 @@ fn a_failure_above_a_change_of_tool_reaches_the_exit_code() {
 }
 
 #[test]
+fn the_failure_of_an_earlier_file_reaches_the_exit_code() {
+    let one_session = format!("{LOGIN}\ngenSymKey -t 31 -s 16 -l second\n");
+    let two_sessions = format!("listUsers\n#! tool key_mgmt_util\n{one_session}");
+    for (user, second, code) in
+        [("bob", &one_session, 0), ("nobody", &one_session, 1), ("nobody", &two_sessions, 1)]
+    {
+        let case =
+            Case::new(&format!("loginHSM CO admin password1\ndeleteUser CU {user}\n")).file("second", second);
+        assert!(run_translation(&case, &["second"]).with_code(code).stdout.contains("\"second\""));
+    }
+}
+
+#[test]
+fn one_file_or_a_shell_script_keeps_the_status_of_the_last_command() {
+    let case = Case::new("listUsers\n").file("second", &format!("#!/bin/sh\necho listUsers | {CMU}\n"));
+    for further_scripts in [&[][..], &["second"]] {
+        let new = case.translate(further_scripts).with_code(0).stdout;
+        assert!(!new.contains("exit"), "{new}");
+    }
+}
+
+#[test]
 fn a_comment_says_that_an_id_prevents_no_duplicate() {
     let case = Case::new(&format!(
         "{LOGIN}\ngenSymKey -t 31 -s 16 -l a -id one\nfindKey -id one\ngenECCKeyPair -i 2 -l b -id two\n"
