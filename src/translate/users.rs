@@ -3,7 +3,7 @@
 //! Each HSM numbers its users itself. So user 4 can be bob on server 0, and carol on server 2 or in the cluster of
 //! another configuration file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::variable::has_variable;
 use protocol::user::{UserId, UserType};
@@ -27,6 +27,8 @@ pub(super) struct KnownUsers {
     listed: BTreeMap<UserId, Vec<(Place, User)>>,
     /// The users on the HSMs of `--config`, or on those of a trial run.
     pub(super) on_hsms: BTreeMap<UserId, User>,
+    /// The [`identity`] of each user whom the scripts have deleted so far, in any place.
+    deleted: BTreeSet<String>,
 }
 
 /// What an ID means in one place.
@@ -49,6 +51,7 @@ impl KnownUsers {
 
     /// Forgets a user who was deleted in `place`.
     pub(super) fn forget(&mut self, place: &Place, deleted: &User) {
+        self.deleted.insert(identity(deleted));
         self.on_hsms.retain(|_, user| !is_same_user(user, deleted));
         for rows in self.listed.values_mut() {
             rows.retain(|(listed, user)| !(place.includes(listed) && is_same_user(user, deleted)));
@@ -71,6 +74,8 @@ impl KnownUsers {
 
         let of_same_config = latest_first().find(|(listed, _)| listed.config == place.config);
         match of_same_config.or_else(|| latest_first().next()) {
+            // Another place's listing is only a guess. It may describe the same HSMs, from which the user is gone.
+            Some((_, user)) if self.deleted.contains(&identity(user)) => Lookup::Unknown,
             Some((_, user)) => Lookup::ListedElsewhere(user.clone()),
             None => Lookup::Unknown,
         }

@@ -53,6 +53,20 @@ fn a_name_from_another_listing_is_used_with_a_warning() {
 }
 
 #[test]
+fn a_deleted_user_is_not_taken_from_another_listing() {
+    let west = session("west.cfg", &["bob"]);
+    let deletion = session("east.cfg", &[]) + "aws-cloudhsm>deleteUser CU Bob\n";
+    for old in [format!("{west}{deletion}"), format!("{deletion}{west}{}", session("east.cfg", &[]))] {
+        let new = Case::new(&(old + SHARE)).translate(&[]).with_code(4);
+        assert!(new.stderr.contains("the name of user 4 is not known"), "{}", new.stderr);
+    }
+
+    // The other cluster still has its own bob.
+    let old = west + &deletion + &session("west.cfg", &[]) + SHARE;
+    assert!(Case::new(&old).translate(&[]).with_code(0).stdout.contains("--username bob "));
+}
+
+#[test]
 fn an_id_that_means_two_users_is_not_translated() {
     Case::new(&(session("", &["bob", "bob"]) + SHARE)).translate(&[]).with_code(0);
     let new = Case::new(&(session("", &["bob", "carol"]) + SHARE)).translate(&[]).with_code(4);
