@@ -111,7 +111,7 @@ impl Action for CompareHsm {
             let full_plan = plan_text(source, &plans, "");
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
-            hints.extend(self.misplaced_full_hint(source));
+            hints.extend(self.unintended_file_hint(source));
             let text = match self.file {
                 // The file is meant to be run, so its remarks become comments.
                 Some(file) => file.write(&plan_text(source, &plans, "# "))?,
@@ -166,12 +166,19 @@ impl CompareHsm {
         Some(Screen { rows, ..screen })
     }
 
-    /// In `compareHSM 0 full`, the last word names the output file. Returns a hint at the other word order.
-    fn misplaced_full_hint(&self, source: usize) -> Option<String> {
-        let is_misplaced = !self.is_full && self.file.as_ref()?.path().eq_ignore_ascii_case("full");
-        is_misplaced.then(|| {
-            format!("After the source, full names a file. To list all differences: compareHSM full {source}")
-        })
+    /// The word after the source names the output file. Returns a hint if that word was probably meant as something
+    /// else: as the option in `compareHSM 0 full`, or as the servers in `compareHSM 0 1` and `compareHSM 0 all`.
+    fn unintended_file_hint(&self, source: usize) -> Option<String> {
+        let word = self.file.as_ref()?.path();
+        if !self.is_full && word.eq_ignore_ascii_case("full") {
+            return Some(format!(
+                "After the source, full names a file. To list all differences: compareHSM full {source}"
+            ));
+        }
+
+        let resembles_servers = word == "all" || word.parse::<usize>().is_ok();
+        resembles_servers
+            .then(|| format!("After the source, {word} names a file. All servers are always compared."))
     }
 }
 

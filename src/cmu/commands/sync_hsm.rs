@@ -27,6 +27,7 @@ use crate::command::{Argument, Permission};
 use client::cluster::{PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
+use protocol::user::UserType;
 use protocol::{Operation, Refusal};
 
 pub(super) static COMMAND: Command = Command {
@@ -169,6 +170,13 @@ impl SyncHsm {
             return Err(Stop::refused(
                 Refusal::KeyAccessDenied,
                 "Only a CO can copy the keys of another user.",
+            ));
+        }
+        // `syncHSM 1 2` may be meant as two destinations, but selects the keys of user 2, who is the appliance user.
+        if owner.user_type != UserType::Cu {
+            session.console.warn(&format!(
+                "The last word selects the keys of {owner}, but only a CU owns keys. The destination is one server, \
+                 or all."
             ));
         }
         Ok(Selection::KeysOf(owner.clone()))

@@ -244,3 +244,29 @@ fn full_after_the_source_names_a_file_and_gets_a_hint() {
         assert!(home.path().join("full").exists());
     }
 }
+
+#[test]
+fn a_server_after_the_source_names_a_file_and_gets_a_hint() {
+    for (arguments, file, has_hint) in
+        [("0 1", "1", true), ("full 0 all", "all", true), ("0 ./1", "1", false), ("0 1.txt", "1.txt", false)]
+    {
+        let home = tempfile::tempdir().unwrap();
+        let script = format!(
+            "#! setup createUser CU bob password1\nloginHSM CO admin password1\ncompareHSM {arguments}\n"
+        );
+        let log = run(console(&["--dev", "2"]).current_dir(&home), &script).with_code(0).stderr;
+        assert_eq!(log.contains(&format!("{file} names a file")), has_hint, "{arguments}: {log}");
+        assert!(home.path().join(file).exists());
+    }
+}
+
+#[test]
+fn a_second_destination_names_a_user_and_gets_a_warning() {
+    for (user, has_warning) in [("2", true), ("admin", true), ("3", false)] {
+        let script = format!(
+            "#! setup createUser CU bob password1\nloginHSM CO admin password1\nserver 0\nsyncHSM 1 {user}\n"
+        );
+        let log = run(&mut console(&["--dev", "3"]), &script).with_code(0).stderr;
+        assert_eq!(log.contains("only a CU owns keys"), has_warning, "{user}: {log}");
+    }
+}
