@@ -8,23 +8,20 @@ use crate::outcome::Outcome;
 pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
-        Stop::Different => difference_lines(command, outcome, tally),
-        Stop::Servers if tally.has_differences() => difference_lines(command, outcome, tally),
         Stop::Interrupted => vec![format!("{command} failed: interrupted")],
         Stop::NotExpected => vec![format!("{command} failed: {NOT_CONFIRMED}")],
         Stop::Failed(error) => vec![format!("{command} failed: {}", without_kind(&error.to_string()))],
-        Stop::Servers | Stop::Unchanged => {
-            let lines = server_failure_lines(command, outcome, tally);
+        Stop::Servers | Stop::Unchanged | Stop::Different => {
+            let mut lines = server_failure_lines(command, outcome, tally);
+            if tally.has_differences() {
+                lines.insert(0, format!("{command} found differences"));
+            }
             if lines.is_empty() { vec![format!("{command} failed")] } else { lines }
         }
     }
 }
 
 const NOT_CONFIRMED: &str = "not confirmed; put y on the next line, or pass --yes";
-
-fn difference_lines(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {
-    [vec![format!("{command} found differences")], server_failure_lines(command, outcome, tally)].concat()
-}
 
 /// Returns one line for each distinct reason, such as `listUsers failed on server 0, server 2: REASON`.
 fn server_failure_lines(command: &str, outcome: Outcome, tally: &Tally) -> Vec<String> {

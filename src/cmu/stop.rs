@@ -25,7 +25,8 @@ pub enum Stop {
     Servers,
     /// Like [`Servers`](Self::Servers), but no server was changed.
     Unchanged,
-    /// The command compared servers and found differences.
+    /// The command has not found all servers equal. Either some differ, which the tally records, or `syncHSM` could not
+    /// compare one of its destinations.
     Different,
     /// The session is over.
     Quit,

@@ -100,7 +100,7 @@ impl Action for SyncHsm {
         sync.covered_users = sync.selected_users(&inventories, &plans);
         let count_before_dry_run = plans.len();
         let plans = sync.dry_run(plans)?;
-        let covers_all_servers = inventories.missing.is_empty() && plans.len() == count_before_dry_run;
+        let covers_all_servers = inventories.missing.is_empty();
 
         print_plans(sync.session, &plans);
         warn_of_locked_cos(sync.session, &inventories, source, &plans);
@@ -111,6 +111,10 @@ impl Action for SyncHsm {
         if plans.is_empty() {
             // The dry run has failed for every destination.
             return Err(Stop::Servers);
+        }
+        if plans.len() < count_before_dry_run {
+            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
+            sync.session.tally.note_differences();
         }
         if plans.iter().all(CopyPlan::is_empty) {
             // There is nothing to copy, so the first comparison is also the final one.
@@ -376,14 +380,14 @@ impl SyncRun<'_, '_> {
     }
 
     /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
-    /// compared or its dry run failed. The command then fails even if the other destinations match.
+    /// compared. The command then fails even if the other destinations match.
     fn finish(
         &mut self,
         results: &[TransferResult],
         remaining_plans: &[CopyPlan],
         covers_all_servers: bool,
     ) -> Result<(), Stop> {
-        let mut all_match = covers_all_servers;
+        let mut are_all_compared = covers_all_servers;
         let mut text = String::new();
         // Unless the source has failed, it counts as successful, but has no data of its own for `--output json`.
         if self.session.tally.latest_failure(self.source).is_none() {
@@ -393,10 +397,19 @@ impl SyncRun<'_, '_> {
             let server_name =
                 self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
             let remaining = remaining_plans.iter().find(|plan| plan.destination == result.destination);
-            all_match &= remaining.is_some_and(CopyPlan::is_fulfilled);
+            match remaining {
+                Some(plan) if plan.is_fulfilled() => {}
+                Some(_) => self.session.tally.note_differences(),
+                None => {
+                    are_all_compared = false;
+                    self.session.tally.unusable(result.destination, "not compared afterwards");
+                }
+            }
             text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
             self.session.tally.record_data(result.destination, json_data(result, remaining));
         }
+
+        let all_match = are_all_compared && !self.session.tally.has_differences();
         if all_match {
             text.push_str("syncHSM success\n");
         }

@@ -125,5 +125,18 @@ fn an_unreadable_ca_file_is_the_only_cause_that_the_cli_gives() {
 fn a_sync_names_the_server_that_is_down() {
     let script = "#! setup createUser CU alice crypto123\nloginHSM CO admin password1\n#! server 2 is down\nserver 0\nsyncHSM all\n";
     let log = run(&mut console(&["--dev", "3"]), script).with_code(4).stderr;
-    assert!(log.contains("found differences\nstdin:5: syncHSM failed on server 2: "), "{log}");
+    assert!(log.contains("stdin:5: syncHSM failed on server 2: ") && !log.contains("differences"), "{log}");
+
+    let json = run(&mut console(&["--dev", "3", "--output", "json"]), script).with_code(4).stdout;
+    assert!(json.contains(r#""outcome":"different""#), "{json}");
+}
+
+#[test]
+fn a_sync_reports_a_remaining_difference_beside_a_server_that_is_down() {
+    // The user who is logged in on the destination is never replaced.
+    let script = "#! setup createUser CU alice crypto123\nloginHSM CO admin password1\n\
+        server 1\nchangePswd CO admin password2\nexit\n\
+        #! server 2 is down\nserver 0\nsyncHSM all\n";
+    let log = run(&mut console(&["--dev", "3", "--yes"]), script).with_code(4).stderr;
+    assert!(log.contains("found differences\nstdin:8: syncHSM failed on server 2: "), "{log}");
 }
