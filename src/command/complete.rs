@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::attribute_name::name_to_complete;
 use super::walk::{Next, Walk, WordRole};
 use super::{Argument, CompletionData, Kind, Layout, Table};
 use crate::console::{Candidate, Completion};
@@ -143,7 +144,11 @@ impl<A: ?Sized> Cursor<'_, A> {
         let numbers_and_names = wanted.map(|attribute| (attribute.number(), attribute.name())).chain(all);
         let is_numbered = self.word.starts_with(|at: char| at.is_ascii_digit());
         numbers_and_names
-            .map(|(number, name)| if is_numbered { number.to_string() } else { name.to_owned() })
+            .map(
+                |(number, name)| {
+                    if is_numbered { number.to_string() } else { name_to_complete(name, self.word) }
+                },
+            )
             .collect()
     }
 }

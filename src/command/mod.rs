@@ -6,6 +6,7 @@
 //! ([`Names`]), which are both properties of their [`Table`].
 
 mod argument;
+mod attribute_name;
 mod complete;
 mod completion_data;
 mod hint;
@@ -19,6 +20,7 @@ mod walk;
 
 pub use crate::console::PROMPTED;
 pub use argument::{Argument, Kind, Need, PROMPT};
+pub(crate) use attribute_name::attribute_number;
 pub use completion_data::CompletionData;
 pub use lookup::LookupError;
 pub use parsed_args::{HELP, ParsedArgs, UsageError};

@@ -6,6 +6,7 @@ use super::source::{Command, Session};
 use super::state::State;
 use super::users::is_same_user;
 use super::words::Words;
+use crate::command::attribute_number;
 use protocol::user::UserType;
 
 /// The commands that never fail, or fail for the same reasons as their translations. Any other command needs an arm in
@@ -41,10 +42,9 @@ pub(super) fn old_only_failure(
                 return Some("the key is missing");
             }
             // Attribute 3 is the label, which every key has, and 512 stands for all attributes.
-            (
-                matches!(given(&["attribute-id", "-a"]).as_str(), "" | "3" | "512"),
-                "the key lacks the attribute",
-            )
+            let attribute = given(&["attribute-id", "-a"]);
+            let number = attribute.parse().ok().or_else(|| attribute_number(&attribute));
+            (attribute.is_empty() || matches!(number, Some(3 | 512)), "the key lacks the attribute")
         }
         "getLoginFailureCount" => {
             let user = (UserType::parse(words.text("-u")), words.text("-s").to_owned());

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use super::variable::has_variable;
-use crate::command::{Argument, Kind};
+use crate::command::{Argument, Kind, attribute_number};
 use protocol::attribute::Attribute;
 use protocol::user::UserType;
 
@@ -90,7 +90,6 @@ pub(super) fn role(user_type: UserType) -> Option<&'static str> {
 /// Returns the `cloudhsm-cli` name of an attribute, given its old number or name: `wrap-with-trusted` for
 /// `OBJ_ATTR_WRAP_WITH_TRUSTED`.
 pub(super) fn attribute(word: &str) -> Option<String> {
-    let by_number = word.parse().ok().and_then(Attribute::numbered);
-    let attribute = by_number.or_else(|| Attribute::named(word))?;
+    let attribute = Attribute::numbered(word.parse().ok().or_else(|| attribute_number(word))?)?;
     Some(attribute.name().strip_prefix("OBJ_ATTR_")?.to_lowercase().replace('_', "-"))
 }

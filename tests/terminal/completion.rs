@@ -57,6 +57,21 @@ fn tab_completes_commands_and_files() {
 }
 
 #[test]
+fn tab_completes_an_attribute_with_or_without_its_prefix() {
+    let mut session = without_hints(&console());
+    for (typed, completed) in [
+        ("getAttribute 6 la", "getAttribute 6 label"),
+        ("getAttribute 6 obj_attr_la", "getAttribute 6 OBJ_ATTR_LABEL"),
+        ("setAttribute 6 TR", "setAttribute 6 trusted"),
+    ] {
+        tab(&mut session, typed);
+        session.wait_for_row(&format!("{PROMPT}{completed}"));
+        session.send("\x03");
+        session.wait_for_row(PROMPT);
+    }
+}
+
+#[test]
 fn tab_queries_the_servers_for_users() {
     let mut session = without_hints(&console());
     assert_completes(&mut session, "loginHSM PRECO a", "aws-cloudhsm>loginHSM PRECO admin");

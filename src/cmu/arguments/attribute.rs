@@ -1,7 +1,7 @@
 //! The `<attribute-id>` argument, which is an attribute's number or name.
 
-use crate::command::{Argument, Kind, ParsedArgs, UsageError};
-use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
+use crate::command::{Argument, Kind, ParsedArgs, UsageError, attribute_number};
+use protocol::attribute::{ALL_ATTRIBUTES, Attribute};
 
 /// An attribute that can be read.
 pub(in crate::cmu) const ATTRIBUTE: Argument = Argument::word("attribute-id", Kind::Attribute);
@@ -18,9 +18,7 @@ pub(in crate::cmu) enum AttributeSelection {
 
 /// Parses the [`ATTRIBUTE`] argument.
 pub(in crate::cmu) fn parse_selection(args: &ParsedArgs<'_>) -> Result<AttributeSelection, UsageError> {
-    let is_all =
-        args.word(&ATTRIBUTE)? == ALL_ATTRIBUTES_NAME || args.number(&ATTRIBUTE) == Ok(ALL_ATTRIBUTES);
-    if is_all {
+    if given_number(args, &ATTRIBUTE) == Some(ALL_ATTRIBUTES) {
         Ok(AttributeSelection::All)
     } else {
         parse_single(args, &ATTRIBUTE).map(AttributeSelection::One)
@@ -32,21 +30,25 @@ pub(in crate::cmu) fn parse_settable(args: &ParsedArgs<'_>) -> Result<Attribute,
     parse_single(args, &SETTABLE)
 }
 
-/// Parses the name or the number of one attribute, such as `OBJ_ATTR_LABEL` or `3`.
+/// Parses the name or the number of one attribute, such as `OBJ_ATTR_LABEL`, `label` or `3`.
 fn parse_single(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Attribute, UsageError> {
     let word = args.word(argument)?;
-    let numbered = || Attribute::numbered(args.number(argument).ok()?);
     let expected = "the number or name of one attribute (see listAttributes)";
-    Attribute::named(word).or_else(numbered).ok_or_else(|| args.invalid(argument, word, expected))
+    let attribute = given_number(args, argument).and_then(Attribute::numbered);
+    attribute.ok_or_else(|| args.invalid(argument, word, expected))
+}
+
+/// Returns the number that the argument gives, either by a name or in digits.
+fn given_number(args: &ParsedArgs<'_>, argument: &Argument) -> Option<u32> {
+    attribute_number(args.word(argument).ok()?).or_else(|| args.number(argument).ok())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{
-        ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, ATTRIBUTE, Attribute, AttributeSelection, ParsedArgs, SETTABLE,
-    };
+    use super::{ALL_ATTRIBUTES, ATTRIBUTE, Attribute, AttributeSelection, ParsedArgs, SETTABLE};
     use super::{parse_selection, parse_settable};
     use crate::command::{Layout, UsageError};
+    use protocol::attribute::ALL_ATTRIBUTES_NAME;
 
     fn set(word: &str) -> Result<Attribute, UsageError> {
         parse_settable(&ParsedArgs::read(Layout::InOrder, &[SETTABLE], word)?)
@@ -76,7 +78,7 @@ mod tests {
 
     #[test]
     fn other_words_are_rejected() {
-        for word in ["obj_attr_label", "OBJ_ATTR_LABE", "LABEL", "+3", "4", "4294967296", ""] {
+        for word in ["OBJ_ATTR_", "OBJ_ATTR_LABE", "ATTR_LABEL", "OBJ_ATTR_3", "+3", "4", "4294967296", ""] {
             assert!(set(word).is_err(), "{word}");
             assert!(get(word).is_err(), "{word}");
         }

@@ -10,8 +10,8 @@ pub(super) static COMMAND: Command = Command {
     arguments: &[HELP],
     summary: "List the attributes of keys, with their numbers",
     description: "\
-Lists the names and numbers of the attributes; getAttribute and setAttribute accept either. In getAttribute, 512
-(OBJ_ATTR_ALL) means all attributes.",
+Lists the names and numbers of the attributes; getAttribute and setAttribute accept either. A name needs no OBJ_ATTR_,
+and may have any case, as in getAttribute 6 label. In getAttribute, 512 (OBJ_ATTR_ALL) means all attributes.",
     example: "listAttributes",
     permission: None,
     build: |args| Ok(Box::new(ListAttributes { is_help: args.has(&HELP) })),

@@ -69,3 +69,15 @@ fn a_comment_says_that_an_id_prevents_no_duplicate() {
     assert!(comments[0].starts_with("# line 2: ") && comments[1].starts_with("# line 4: "), "{new}");
     run_translation(&case, &[]).with_code(0);
 }
+
+#[test]
+fn an_attributes_name_is_translated_like_its_number() {
+    let translation = |[label, wrap, all]: [&str; 3]| {
+        let old = format!(
+            "{LOGIN}\ngenSymKey -t 31 -s 16 -l a\n#! tool cloudhsm_mgmt_util\nloginHSM CU alice crypto123\n\
+             setAttribute 7 {wrap} 0\ny\ngetAttribute 7 {label}\ngetAttribute 7 {all}\n"
+        );
+        Case::new(&old).translate(&["--setup", "setup"]).with_code(0).stdout
+    };
+    assert_eq!(translation(["label", "Obj_Attr_Wrap", "ALL"]), translation(["3", "262", "512"]));
+}
