@@ -101,7 +101,8 @@ pub(crate) fn open_script(
 }
 
 /// Opens a console whose output another program parses. Its prompts go to `prompts`, which should be standard error if
-/// a person may answer, and a sink if the answers are piped in.
+/// a person may answer, and a sink if the answers are piped in. If only standard output is not a terminal, password
+/// prompts go to standard error in either case.
 ///
 /// # Errors
 ///
@@ -111,9 +112,8 @@ pub fn open_split(
     interrupt: &Interrupt,
     prompts: impl Write + 'static,
 ) -> io::Result<Box<dyn Console>> {
-    let echo = if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console };
-    let script = Script::new(io::stdin(), io::sink(), redact, echo).named(Origin::StandardInput);
-    on_standard_output(script, Format::Separate(Box::new(prompts)), interrupt)
+    let script = Script::new(io::stdin(), io::sink(), redact, stdin_echo()).named(Origin::StandardInput);
+    on_standard_output(script.with_visible_password_prompts(), Format::Separate(Box::new(prompts)), interrupt)
 }
 
 /// Opens the console on standard input and output. If both are terminals, it is a [`Terminal`] that saves a person's
@@ -127,17 +127,10 @@ pub fn open(
     interrupt: &Interrupt,
     history: Option<&Path>,
 ) -> io::Result<Box<dyn Console>> {
-    let echo = match (io::stdin().is_terminal(), io::stdout().is_terminal()) {
-        (true, true) => return Ok(Box::new(Terminal::open(language, interrupt.clone(), history)?)),
-        (true, false) => EchoedBy::Terminal,
-        (false, _) => EchoedBy::Console,
-    };
-    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, echo);
-    on_standard_output(
-        script.named(Origin::StandardInput).skipping_answers(language.is_answer),
-        Format::Text,
-        interrupt,
-    )
+    if is_at_terminal() {
+        return Ok(Box::new(Terminal::open(language, interrupt.clone(), history)?));
+    }
+    on_standard_output(stdin_script(&language), Format::Text, interrupt)
 }
 
 /// Works like [`open`], for one command from the program's arguments. A terminal's modes and input are left alone
@@ -146,7 +139,16 @@ pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io:
     if is_at_terminal() {
         return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
     }
-    open(language, interrupt, None)
+    on_standard_output(stdin_script(&language).with_visible_password_prompts(), Format::Text, interrupt)
+}
+
+fn stdin_script(language: &Language) -> Script<io::StdinLock<'static>, io::Sink> {
+    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, stdin_echo());
+    script.named(Origin::StandardInput).skipping_answers(language.is_answer)
+}
+
+fn stdin_echo() -> EchoedBy {
+    if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console }
 }
 
 /// Makes the script write to standard output in this format, and starts its signal handling.

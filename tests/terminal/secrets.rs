@@ -1,8 +1,10 @@
 //! Passwords stay hidden, whether they are typed in a line or at a prompt, edited or not.
 
+use std::fs;
+
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::PROMPT;
+use testutils::process::{PROMPT, utf8};
 use testutils::terminal::{Session, console, console_line, wait_for_text};
 
 use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
@@ -202,6 +204,31 @@ fn a_password_stays_hidden_when_the_output_goes_elsewhere() {
     session.wait_until(|output| output.contains("-hpswd"));
     assert!(!session.everything().contains("password"), "{:?}", session.everything());
     session.assert_modes_restored();
+}
+
+#[test]
+fn the_password_prompt_is_on_the_terminal_if_only_the_output_goes_elsewhere() {
+    let single = format!("singlecmd {} listUsers", KEYS.prompted_login);
+    let login = format!("{}\r", CLI.prompted_login);
+    for (tool, arguments, typed, result) in
+        [(KEYS, single.as_str(), "", "app_user"), (CLI, "interactive", login.as_str(), "\"error_code\": 0")]
+    {
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("log");
+        let line =
+            format!(r#"exec "$0" --dev 1 --setup <(echo createUser CU alice sesame01) {arguments} > "$1""#);
+        let mut session =
+            Session::start(&["bash", "-c", &line, tool.program[0], utf8(&log)].map(str::to_owned), "xterm");
+        session.send(typed);
+        session.wait_for("Enter password:");
+        session.send("sesame01\r\x04");
+        assert!(session.wait_for_end().success());
+
+        let logged = fs::read_to_string(&log).unwrap();
+        assert!(logged.contains(result) && !logged.contains("Enter password"), "{logged}");
+        assert!(!session.everything().contains("sesame"), "{:?}", session.everything());
+        session.assert_modes_restored();
+    }
 }
 
 #[test]

@@ -355,11 +355,13 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
             return Input::Ended;
         }
         let no_echo = (self.echoed_by == EchoedBy::Terminal).then(NoEcho::on_stdin);
+        self.output.prompt_stream = self.passwords.prompt_stream;
         let input = self.read_password(prompt);
         if no_echo.is_some() && !self.has_pushed_back() {
             // The Enter after the password was not echoed either.
             self.echo("\n");
         }
+        self.output.prompt_stream = None;
         input
     }
 

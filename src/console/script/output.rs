@@ -4,12 +4,15 @@ use std::io::{self, Write};
 use std::mem;
 
 use super::{MAX_SKIPPED, Script};
+use crate::console::Stream;
 use crate::sanitize::{escaped, printed};
 
 /// Sends a script's prompts and its commands' text where its [`Format`] wants them.
 pub(super) struct Output<W> {
     writer: W,
     format: Format,
+    /// While this is set, prompts and echoes go to this stream, whatever the format.
+    pub(super) prompt_stream: Option<Stream>,
 }
 
 /// The content of a script's standard output.
@@ -52,7 +55,7 @@ impl<R, W> Script<R, W> {
 
 impl<W: Write> Output<W> {
     pub(super) fn new(writer: W, format: Format) -> Self {
-        Self { writer, format }
+        Self { writer, format, prompt_stream: None }
     }
 
     pub(super) fn echoes_commands(&self) -> bool {
@@ -117,6 +120,9 @@ impl<W: Write> Output<W> {
 
     /// Returns the stream for prompts and echoes, or `None` if the format shows neither.
     fn prompts(&mut self) -> Option<&mut dyn Write> {
+        if let Some(stream) = &mut self.prompt_stream {
+            return Some(stream);
+        }
         match &mut self.format {
             Format::Text => Some(&mut self.writer),
             Format::Quiet | Format::Json(_) => None,

@@ -41,6 +41,8 @@ pub(super) struct Passwords {
     /// `None` if no command can follow a password prompt, which then takes any line.
     pub(super) rules: Option<Rc<dyn LineRules>>,
     pub(super) missing: MissingPassword,
+    /// The stream for password prompts, if they do not go where the other prompts go.
+    pub(super) prompt_stream: Option<Stream>,
     /// Set if the next line is a password that the last command has not prompted for yet.
     is_password_next: bool,
     /// Set if a command has prompted for a password or has lacked one, and no line has named a command since.
@@ -62,6 +64,15 @@ pub(super) struct Passwords {
 }
 
 impl<R: Read, W: Write> Script<R, W> {
+    /// Sends password prompts to standard error if a person types at a terminal, but has redirected standard output, as
+    /// in `| grep Total`. The person would otherwise see no prompt, and the program would seem to hang.
+    pub(in crate::console) fn with_visible_password_prompts(mut self) -> Self {
+        if io::stdin().is_terminal() && io::stderr().is_terminal() && !io::stdout().is_terminal() {
+            self.passwords.prompt_stream = Some(Stream::Error);
+        }
+        self
+    }
+
     /// Reads and echoes the next command line.
     pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
         let mut read = self.next_command_line(prompt);
