@@ -16,7 +16,8 @@ fn a_user_is_deleted_after_its_keys() {
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         operator.run(mode);
         let hint = operator.attempt("deleteUser CU alice");
-        for part in ["first, with listKeys,", "with deleteKey in key_mgmt_util", "with changePswd."] {
+        for part in ["first, with listKeys,", "with deleteKey -k HANDLE in key_mgmt_util", "with changePswd."]
+        {
             assert!(hint.contains(part), "{hint}");
         }
         assert!(operator.run("listKeys").contains("alice"));

@@ -50,8 +50,9 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::InvalidHandle => Remedy::MissingKey,
         R::KeyAccessDenied => Line("Another CU owns this key. Only the owner can change it, or share it with you: shareKey"),
         R::UserOwnsKeys => Line(
-            "List the keys first, with listKeys, since others may use them. Their owner deletes them with deleteKey in \
-             key_mgmt_util. If the owner has left, a CO can take over the account with changePswd.",
+            "List the keys first, with listKeys, since others may use them. Their owner deletes them with \
+             deleteKey -k HANDLE in key_mgmt_util. If the owner has left, a CO can take over the account with \
+             changePswd.",
         ),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
