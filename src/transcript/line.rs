@@ -217,8 +217,11 @@ pub(super) fn is_deletion(tool: Tool, typed: &str) -> bool {
     if tool != Tool::Cli {
         return matches!(tool.command(typed), Some("deleteKey" | "deleteUser"));
     }
+    // The parser finds the name even if an option divides it, as in `key --allow-unreachable delete`. But the parser
+    // names only valid commands, so an invalid deletion is recognized by its adjacent words.
     let words: Vec<&str> = typed.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
     words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
+        || matches!(cli::command_name_in(typed).as_str(), "key delete" | "user delete")
 }
 
 /// Returns whether a command only prints help.

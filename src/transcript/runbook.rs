@@ -116,30 +116,34 @@ impl Runbook {
     /// Returns the paths in the file's `#! setup-file` directives, even if the file is invalid. `given` has the
     /// arguments of `--var`.
     pub(crate) fn setup_files(&self, given: &[String]) -> Vec<String> {
-        let mut filled = self.layout.clone();
-        if let Some(page) = &self.page {
-            Values::fill(&mut filled, &page.variables, given, ClusterKind::Test, &mut Vec::new());
-        }
         let path_in = |parsed: &ParsedLine| {
             let Directive::SetupFile(path) = parsed.directive()? else { return None };
             Some(path.to_owned())
         };
-        filled.parsed_lines().filter_map(path_in).collect()
+        self.filled(given, ClusterKind::Test).parsed_lines().filter_map(path_in).collect()
+    }
+
+    /// Returns the file's lines, with a value in place of each placeholder that has one.
+    fn filled(&self, given: &[String], cluster: ClusterKind) -> Layout {
+        let mut filled = self.layout.clone();
+        if let Some(page) = &self.page {
+            Values::fill(&mut filled, &page.variables, given, cluster, &mut Vec::new());
+        }
+        filled
     }
 
     /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
     /// may rely on that step, for example on the export of the key.
-    pub(crate) fn deletion_below_lost_step(&self) -> Option<Finding> {
+    pub(crate) fn deletion_below_lost_step(&self, given: &[String]) -> Option<Finding> {
         let (lost, gap) = self.page.as_ref()?.unsafe_below?;
-        let line = self.deletions().find(|line| *line > lost)?;
+        let line = self.deletions(given).into_iter().find(|line| *line > lost)?;
         Some(FindingKind::DeletionBelowLostStep { gap, line }.at(lost))
     }
 
     /// Returns the warnings that are known before anything runs.
-    pub(crate) fn warnings(&self, cluster: ClusterKind) -> Vec<Finding> {
+    pub(crate) fn warnings(&self, given: &[String], cluster: ClusterKind) -> Vec<Finding> {
         let Some(page) = &self.page else { return Vec::new() };
-        let deletions: Vec<usize> =
-            if cluster == ClusterKind::Lasting { self.deletions().collect() } else { Vec::new() };
+        let deletions = if cluster == ClusterKind::Lasting { self.deletions(given) } else { Vec::new() };
         // A gap is a part of the page that does not run. On a cluster that keeps its changes, warn of each gap that a
         // deletion follows, and name the nearest such deletion.
         let above_deletion = |&(number, gap)| {
@@ -149,14 +153,17 @@ impl Runbook {
         page.warnings.iter().cloned().chain(page.gaps.iter().filter_map(above_deletion)).collect()
     }
 
-    /// Returns the numbers of the lines that delete a key or a user.
-    fn deletions(&self) -> impl Iterator<Item = usize> {
+    /// Returns the numbers of the lines that delete a key or a user on a lasting cluster. `given` has the arguments of
+    /// `--var`, because a command may be valid, and so be recognized, only with the values of its placeholders.
+    pub(crate) fn deletions(&self, given: &[String]) -> Vec<usize> {
+        let filled = self.filled(given, ClusterKind::Lasting);
         // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.
-        let below = |number: usize| self.layout.lines.iter().skip(number).map(|line| &line.parsed);
+        let below = |number: usize| filled.lines.iter().skip(number).map(|line| &line.parsed);
         (1..)
-            .zip(self.layout.parsed_lines())
-            .filter(move |(number, parsed)| parsed.deletes(below(*number)))
+            .zip(filled.parsed_lines())
+            .filter(|(number, parsed)| parsed.deletes(below(*number)))
             .map(|(number, _)| number)
+            .collect()
     }
 
     /// Verifies that an update changes only output. Reads the updated text, and reports the first other line that the

@@ -4,7 +4,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, Process, console, run, utf8};
 
 use super::Kept;
-use super::page::assert_has;
+use super::page::{assert_has, fenced};
 
 const LOGIN: &str = "loginHSM CO admin -env ADMIN\n";
 const FAILURE: &str = "getAttribute 99 3\n";
@@ -85,6 +85,24 @@ fn a_script_stops_before_a_continued_deletion_in_a_later_session() {
     ] {
         lasting.assert_deletes("check --update", &format!("{above}{}", deletion("bob")), deletes);
     }
+}
+
+#[test]
+fn an_option_within_its_name_does_not_hide_a_deletion() {
+    let lasting = Lasting::new();
+    let login = "login --username admin --role admin\n";
+    let deletion = "user --allow-unreachable delete --username bob --role crypto-user\n";
+    let script = format!("{login}key list --wrong\n{deletion}");
+    lasting.assert_deletes("check --update", &script, false);
+    lasting.assert_deletes("check --update", &with_prompts("aws-cloudhsm > ", &script), false);
+
+    let session =
+        with_prompts("aws-cloudhsm > ", &(login.to_owned() + &deletion.replace("crypto-user", "<role>")));
+    let page = Kept::new(&(fenced("exSymKey -k 6 -w 7 -out backup.key") + &fenced(&session)));
+    let ended = lasting.run("check --var role=crypto-user", &[&page]).with_code(2);
+    assert_has(&ended.stderr, "and line 7 deletes a key or a user");
+
+    lasting.assert_deletes("check --update", &format!("{login}{deletion}"), true);
 }
 
 fn with_prompts(prompt: &str, script: &str) -> String {

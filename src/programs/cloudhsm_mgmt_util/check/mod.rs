@@ -244,7 +244,7 @@ impl CheckArguments {
         if self.strict {
             verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
         }
-        findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(hsms.kind())));
+        findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(&self.values, hsms.kind())));
         if let Some(page) = file.page() {
             checked.coverage = left_out::describe(&file.name, page, &played, self.verbose);
         }
@@ -285,7 +285,7 @@ impl CheckArguments {
         let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
         let mut warnings: Vec<Finding> =
             spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
-        warnings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(hsms.kind())));
+        warnings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(&self.values, hsms.kind())));
         if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
     }
 
@@ -295,7 +295,7 @@ impl CheckArguments {
             (Some(runbook), _) => {
                 let prepared = runbook.prepare(&self.values, hsms.kind())?;
                 if hsms.has_safety_stops()
-                    && let Some(error) = runbook.deletion_below_lost_step()
+                    && let Some(error) = runbook.deletion_below_lost_step(&self.values)
                 {
                     return Err(vec![error]);
                 }
