@@ -105,6 +105,18 @@ fn an_option_within_its_name_does_not_hide_a_deletion() {
     lasting.assert_deletes("check --update", &format!("{login}{deletion}"), true);
 }
 
+#[test]
+fn the_summary_and_the_report_name_the_line_that_prevents_the_update() {
+    let lasting = Lasting::new();
+    let script = format!("{LOGIN}{FAILURE}{DELETION}");
+    for text in [with_prompts("aws-cloudhsm>", &script), script, format!("{LOGIN}quit\nlistUsers\n")] {
+        let ended = lasting.run("check --update --junit -", &[&Kept::new(&text)]).with_code(1);
+        assert_has(&ended.stderr, "kept:3\n1 transcript not updated");
+        assert_has(&ended.stdout, r#"line="3""#);
+        assert!(!ended.stdout.contains(":1: differs"), "{}", ended.stdout);
+    }
+}
+
 fn with_prompts(prompt: &str, script: &str) -> String {
     script.lines().flat_map(|line| [prompt, line, "\n"]).collect()
 }

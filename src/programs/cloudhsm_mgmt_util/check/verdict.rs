@@ -112,6 +112,11 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         // A caveat says that an update may hide a regression. It may also be the warning for which `--strict` has
         // failed the file.
         Severity::Caveat if fails_strict => true,
+        // An update accepts output that differs, so a difference is never the reason why a file was not updated. A
+        // script even differs from its first line on.
+        Severity::Difference if matches!(finding.kind, FindingKind::Differs(_)) => {
+            verdict != Verdict::NotUpdated
+        }
         // This hint is kept even after a successful update, because the update may have rewritten correct lines.
         Severity::Explanation if finding.kind == FindingKind::TooLongToAlign => true,
         Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning | Severity::Note => {
@@ -146,11 +151,11 @@ mod tests {
             (vec![], [Verdict::Passed; 3], [0; 3]),
             (vec![hint(), FindingKind::UncomparedOutput.at(9)], [Verdict::Passed; 3], [1; 3]),
             (vec![differs(), hint()], [Verdict::Differs, Verdict::Updated, Verdict::Updated], [2, 1, 1]),
-            (vec![differs(), failed()], [Verdict::Differs, Verdict::NotUpdated, Verdict::Updated], [2, 3, 2]),
+            (vec![differs(), failed()], [Verdict::Differs, Verdict::NotUpdated, Verdict::Updated], [2, 2, 2]),
             (
                 vec![differs(), FindingKind::WouldLose.at(5)],
                 [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
-                [1, 2, 2],
+                [1; 3],
             ),
             (
                 vec![failed(), FindingKind::NoPlaceForFailure.at(2)],
