@@ -146,6 +146,11 @@ pub(crate) enum FindingKind {
     DeletionBelowDifference(usize),
     #[error("this deletion did not run, because line {0} has failed; --accept-failures accepts that")]
     DeletionBelowFailure(usize),
+    /// A step has failed or was not played, and the later file with this name may rely on that step.
+    #[error(
+        "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures goes on"
+    )]
+    DeletionInLaterFile(String),
     #[error("the file fails, because --strict allows no warning")]
     WarnedAtRun,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]

@@ -113,6 +113,6 @@ pub(crate) use read::conflict::refuse_conflicts;
 pub use read::saved_text::{Kind, SavedText};
 pub use report::diff::diff;
 pub use report::playback::Playback;
-pub(crate) use runbook::{Prepared, Runbook, first_test_step, refuse_standard_streams};
+pub(crate) use runbook::{Prepared, Runbook, first_test_step, has_deletion, refuse_standard_streams};
 pub(crate) use severity::Severity;
 pub use stage::Stage;

@@ -9,6 +9,7 @@ use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
+use super::line::is_deletion;
 use super::markdown::{self, Page, Values};
 use super::parsed::{ClusterKind, ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
@@ -177,6 +178,15 @@ impl Runbook {
         };
         Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
     }
+}
+
+/// Returns whether a script deletes a key or a user in any of its sessions.
+pub(crate) fn has_deletion(script: &str) -> bool {
+    let lines: Vec<&str> = script.lines().collect();
+    turns::sections(&lines).iter().any(|section| {
+        let (tool, _) = section.target;
+        tool.whole_lines(&section.body()).any(|(_, line)| is_deletion(tool, &line))
+    })
 }
 
 /// Fails if a script has `#! file` with a standard stream.

@@ -5,7 +5,7 @@ use super::evaluation::{Evaluation, OnWarning};
 use super::reason::activation_explanation;
 use crate::shell::{OnError, redact_for_any_tool};
 use crate::testbed::{SessionOptions, Testbed};
-use crate::transcript::failure::FailureKind;
+use crate::transcript::failure::{FailureKind, UnplayedLine};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Journal, Log};
 use crate::transcript::severity::Severity;
@@ -88,6 +88,15 @@ impl Evaluation {
         self.findings.push(reason.at(number));
         self.stopped_at = Some(number);
         true
+    }
+
+    /// Returns the value of [`Playback::unsafe_step`](crate::transcript::Playback::unsafe_step). Call this when the run
+    /// is over, so that the testbed has the file's last `#! options`.
+    pub(crate) fn unsafe_step(&self, unplayed: &[UnplayedLine], testbed: &Testbed) -> Option<usize> {
+        if !StopRule::AtNewFailure.for_session(testbed).heeds_failures() {
+            return None;
+        }
+        self.first_unsafe_failure.or(unplayed.first().map(|line| line.number))
     }
 
     /// Fails if the log has an error, such as a failed directive. The run then ends without a diff, which would have

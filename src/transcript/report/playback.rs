@@ -41,6 +41,10 @@ pub struct Playback {
     pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
+    /// The line that would have kept `--update` from running a deletion at the end of the file: a step that was not
+    /// played, or a command that has failed in a file without output. `None` on a test cluster, and under
+    /// `--on-error continue`.
+    pub(crate) unsafe_step: Option<usize>,
     /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,
     /// The edits that turn the old text into `text`. Each old line lies in exactly one `Same` or `Removed`.
@@ -76,6 +80,7 @@ impl Playback {
         // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
         let mut playback = Self {
+            unsafe_step: evaluation.unsafe_step(&unplayed, testbed),
             mask: if is_clean { Mask::default() } else { Mask::of(&text) },
             text,
             unplayed,

@@ -117,6 +117,52 @@ fn the_summary_and_the_report_name_the_line_that_prevents_the_update() {
     }
 }
 
+#[test]
+fn a_strict_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
+    let lasting = Lasting::new();
+    lasting.create_bob();
+    let failing = format!("{LOGIN}{FAILURE}");
+    let deleting = format!("{LOGIN}{DELETION}");
+    let in_second_session = "listUsers\n#! tool cloudhsm-cli\nlogin --username admin --role admin\n\
+        user delete --username bob --role crypto-user\n";
+    for (first, last) in [
+        (failing.clone(), deleting.clone()),
+        (failing.clone(), in_second_session.to_owned()),
+        (failing.clone(), fenced(&with_prompts("aws-cloudhsm>", &deleting))),
+        (with_prompts("aws-cloudhsm>", &failing), deleting.clone()),
+        ("quit\nlistUsers\n".to_owned(), deleting.clone()),
+    ] {
+        let files = [&Kept::new(&first), &Kept::new("listUsers\n"), &Kept::new(&last)];
+        // The second run would delete if the first run had recorded the failure.
+        for _ in 0..2 {
+            let ended = lasting.run("check --update --strict", &files).with_code(1);
+            let reason =
+                format!(":2: not updated, because this step did not succeed, and {}", files[2].path());
+            assert_has(&ended.stderr, &reason);
+            assert_has(&ended.stdout, "kept:2\n1 transcript not updated, 2 not run\n");
+            assert_eq!(files[0].read(), first);
+        }
+    }
+    assert_has(&lasting.cluster.play("listUsers\n").stdout, "bob");
+}
+
+#[test]
+fn a_failure_in_an_earlier_file_stops_no_other_update() {
+    let lasting = Lasting::new();
+    for (options, first, last) in [
+        ("--strict", FAILURE, "listUsers\n"),
+        ("", FAILURE, DELETION),
+        ("--strict --accept-failures", FAILURE, DELETION),
+        ("--strict --on-error continue", FAILURE, DELETION),
+        ("--strict", "#! options --on-error continue\ngetAttribute 99 3\n", DELETION),
+        ("--strict", "deleteUser CU nobody\n", DELETION),
+    ] {
+        let files = [&Kept::new(first), &Kept::new(&format!("{LOGIN}{last}"))];
+        let ended = lasting.run(&format!("check --update {options}"), &files).with_code(0);
+        assert_has(&ended.stdout, "2 transcripts updated");
+    }
+}
+
 fn with_prompts(prompt: &str, script: &str) -> String {
     script.lines().flat_map(|line| [prompt, line, "\n"]).collect()
 }

@@ -57,7 +57,9 @@ impl Case {
 
     /// Returns whether the file's run was stopped to protect the cluster, in which case no later file may run.
     pub(super) fn has_stopped(&self) -> bool {
-        self.findings.iter().any(|finding| finding.kind == FindingKind::Stopped)
+        self.findings
+            .iter()
+            .any(|finding| matches!(finding.kind, FindingKind::Stopped | FindingKind::DeletionInLaterFile(_)))
     }
 
     /// Returns the lines for standard error. They omit the finding that the output differs, because the diff already

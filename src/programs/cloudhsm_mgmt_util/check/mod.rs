@@ -31,7 +31,8 @@ use crate::sanitize::printed;
 
 use crate::testbed::Testbed;
 use crate::transcript::{
-    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
+    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, has_deletion,
+    refuse_conflicts,
 };
 use case::Case;
 use search::Found;
@@ -60,7 +61,7 @@ pub(super) struct CheckArguments {
     accept_failures: bool,
 
     /// Fail a file that gets a warning, and do not update it. On a cluster that keeps its changes, no further command
-    /// runs, and --update deletes nothing below a difference
+    /// runs, and --update deletes nothing below a difference, or after an earlier file's new failure
     #[arg(long)]
     strict: bool,
 
@@ -157,7 +158,8 @@ impl CheckArguments {
         let count = found.len();
         let stopped_by = OnceLock::new();
         let work = move |index, worker: &Worker| {
-            Some(self.check_file(&hsms, found.get(index)?, worker, &stopped_by))
+            let (file, later) = found.get(index..)?.split_first()?;
+            Some(self.check_file(&hsms, file, later, worker, &stopped_by))
         };
         let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
             (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print),
@@ -195,7 +197,7 @@ impl CheckArguments {
     }
 
     /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
-    /// order of the files.
+    /// order of the files. `later` has the files that follow this file.
     ///
     /// If no later file may run after this file, `stopped_by` is set to its name. If `stopped_by` is already set, the
     /// file is not played.
@@ -203,6 +205,7 @@ impl CheckArguments {
         &self,
         hsms: &Hsms,
         found: &Found,
+        later: &[Found],
         worker: &Worker,
         stopped_by: &OnceLock<String>,
     ) -> Checked {
@@ -222,7 +225,10 @@ impl CheckArguments {
                 Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
             });
             match played {
-                Ok((played, file)) => self.judge(hsms, file, played, &mut checked),
+                Ok((mut played, file)) => {
+                    played.findings.extend(self.deletion_in_later_file(&played, later));
+                    self.judge(hsms, file, played, &mut checked);
+                }
                 Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
             }
             checked.reports = reports;
@@ -236,6 +242,28 @@ impl CheckArguments {
             stopped_by.get_or_init(|| checked.case.name.clone());
         }
         checked
+    }
+
+    /// Under `--update --strict`, reports a step that did not succeed, if a later file may delete a key or a user. The
+    /// step may be the export of that key.
+    ///
+    /// The finding ends the run. It also prevents the update, because a second run would find the failure recorded,
+    /// take it for expected, and go on to the deletion.
+    fn deletion_in_later_file(&self, played: &Playback, later: &[Found]) -> Option<Finding> {
+        let has_stopped = played.findings.iter().any(|finding| finding.kind == FindingKind::Stopped);
+        if !self.strict || self.mode() != Mode::Update || has_stopped {
+            return None;
+        }
+        let line = played.unsafe_step?;
+
+        let may_delete = |found: &&Found| match TextFile::peek(&found.path) {
+            Some(TextFile { runbook: Some(runbook), .. }) => !runbook.deletions(&self.values).is_empty(),
+            Some(script) => has_deletion(&script.saved.text),
+            // A pipe cannot be read in advance, and a misspelt name may be corrected for the second run.
+            None => true,
+        };
+        let found = later.iter().filter(|found| found.verdict.is_none()).find(may_delete)?;
+        Some(FindingKind::DeletionInLaterFile(case::name_of(&found.path)).at(line))
     }
 
     /// Works out the verdict on a file that was played, and stores it in `checked` with the diff and any update.
