@@ -72,13 +72,39 @@ fn a_report_replaces_no_test_input_or_store() {
 }
 
 #[test]
-fn a_report_replaces_an_earlier_report_and_any_other_file() {
-    let home = Home::with(&[("fails", SESSION), ("empty", ""), ("other", "Some text.\n")]);
-    for report in ["report.xml", "report.md", "report.transcript", "empty", "other"] {
+fn a_report_replaces_an_earlier_report_and_an_empty_file_without_a_copy() {
+    let merged = "<?xml version=\"1.0\"?>\n<!-- Merged. -->\n<testsuites></testsuites>\n";
+    let home = Home::with(&[("fails", SESSION), ("empty", ""), ("merged", merged)]);
+    for report in ["report.xml", "report.md", "report.transcript", "empty", "merged"] {
         home.check(&format!("--dev 1 --junit {report} fails")).with_code(1);
         home.check(&format!("--dev 1 --junit {report} fails fails")).with_code(1);
         assert_has(&String::from_utf8(home.read(report)).unwrap(), r#"tests="2""#);
+        assert!(!home.0.path().join(format!("{report}.bak")).exists(), "{report}");
     }
+}
+
+#[test]
+fn a_report_keeps_one_copy_of_any_other_file() {
+    for (report, text) in [
+        ("other", "listUsers\n"),
+        ("other", "<?xml version=\"1.0\"?>\n<project></project>\n"),
+        ("other", "<?xml version=\"1.0\"?>\n<phpunit><testsuites></testsuites></phpunit>\n"),
+        ("new/../other", "Some text.\n"),
+    ] {
+        let home = Home::with(&[("other", text), ("script", "listUsers\n")]);
+        let ended = home.check(&format!("--dev 1 --update --junit {report} script")).with_code(0);
+        assert_has(&ended.stderr, &format!("the previous file is kept as {report}.bak\n"));
+        assert_eq!(ended.stderr.lines().count(), 1, "{}", ended.stderr);
+        assert_eq!(home.read("other.bak"), text.as_bytes());
+        assert_has(&String::from_utf8(home.read("other")).unwrap(), r#"tests="1""#);
+    }
+}
+
+#[test]
+fn a_new_directory_in_its_path_does_not_let_a_report_replace_an_input() {
+    let home = Home::with(&[("test", SESSION)]);
+    assert_has(&home.check("--dev 1 --junit new/../test test").with_code(2).stderr, "an input of this run");
+    assert_eq!(home.read("test"), SESSION.as_bytes());
 }
 
 /// A working directory with the subdirectory `t`.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use files::AccessError;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
@@ -18,17 +19,38 @@ const SUITE: &str = "transcripts";
 /// The number of bytes at the start of a file by which an earlier report is recognized.
 const HEAD_LENGTH: u64 = 1024;
 
-/// Writes the report, and creates its directory.
+/// Writes the report, and creates its directory. If the path names any other file than a report, keeps a copy of it.
 pub(super) fn write(path: &Path, cases: &[Case], time: Duration) -> Result<(), files::ReadError> {
     if is_standard_output(path) {
         return report(cases, time)
             .and_then(|xml| console::write_stdout(&xml))
             .map_err(files::unreadable(path));
     }
-    let created = path.parent().map_or(Ok(()), fs::create_dir_all);
-    let written =
-        created.and_then(|()| report(cases, time)).and_then(|xml| files::replace_report(path, &xml));
-    written.map_err(files::unreadable(path))
+    replace_file(path, cases, time).map_err(files::unreadable(path))
+}
+
+fn replace_file(path: &Path, cases: &[Case], time: Duration) -> Result<(), AccessError> {
+    create_directory(path)?;
+    let xml = report(cases, time)?;
+    if replaces_file(path) && !is_report(path) {
+        keep_copy(path)?;
+    }
+    Ok(files::replace_report(path, &xml)?)
+}
+
+/// Keeps a copy of a file that is not empty, and warns the user.
+fn keep_copy(path: &Path) -> Result<(), AccessError> {
+    // A report may be written through any link, whereas the function below refuses a link that another user could have
+    // placed. So pass the link's target.
+    let target = if path.is_symlink() { path.canonicalize().ok() } else { None };
+    let name = target.as_deref().unwrap_or(path).to_str();
+    let name = name.ok_or(io::Error::from(io::ErrorKind::InvalidFilename))?;
+    files::keep_copy_before_write(name, "is not a JUnit report, but --junit names it")
+}
+
+/// Creates the directory for a report at this path.
+pub(super) fn create_directory(path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)
 }
 
 pub(super) fn is_standard_output(path: &Path) -> bool {
@@ -81,7 +103,9 @@ fn is_report(path: &Path) -> bool {
     }
     let head = String::from_utf8_lossy(&head);
     let head = head.trim_start_matches('\u{feff}').trim_start();
-    head.starts_with("<testsuite") || (head.starts_with("<?xml") && head.contains("<testsuite"))
+    // Only the root element counts, because a configuration such as `phpunit.xml` has `<testsuites>` further down.
+    let root = head.split('<').skip(1).find(|tag| !tag.starts_with(['?', '!'])).unwrap_or_default();
+    head.starts_with("<testsuite") || (head.starts_with("<?xml") && root.starts_with("testsuite"))
 }
 
 /// Returns the name of the element that explains a verdict.

@@ -182,6 +182,9 @@ impl CheckArguments {
         setups::skip(&mut found, &setups, self.mode());
 
         if let Some(report) = &self.junit {
+            // A path such as `new/../test` leads to its file only once `new` exists. If the directory cannot be
+            // created, writing the report gives that error.
+            let _ = junit::create_directory(report);
             let inputs = found.iter().map(|file| &file.path).chain(&setups).chain(&self.hsms.config);
             if let Some(what) = junit::would_destroy(report, inputs) {
                 return Err(ProgramError::ReportWouldReplace { name: case::name_of(report), what });
