@@ -36,7 +36,8 @@ fn named_in(test: &Path, values: &[String]) -> Vec<PathBuf> {
 /// Marks the setup files among the files to check as skipped.
 ///
 /// If no test is left, a check must not pass, so the setup files are invalid instead. An update still succeeds, so that
-/// a shell loop can update the files of `tests/*` one by one.
+/// a shell loop can update the files of `tests/*` one by one. Such a loop protects only the file of `--setup`. A run
+/// without the tests does not see their `#! setup-file` lines, and takes the files that those lines name for scripts.
 pub(super) fn skip(found: &mut [Found], setups: &HashSet<PathBuf>, mode: Mode) {
     // If a transcript or a page is named as a setup by mistake, it is still a test.
     let is_setup = |file: &Found| {
