@@ -13,6 +13,7 @@ use super::text_file::TextFile;
 use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
+use crate::plural::counted;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
 use crate::shell::OnError;
@@ -72,6 +73,22 @@ impl HsmArguments {
             }
         };
         Ok(Hsms { source, arguments: with_env(PROGRAM, self.session) })
+    }
+
+    /// Returns a note if the file's test cluster has another size than `--dev N` asks for. Without the note, a user
+    /// who tries several sizes would not notice that every run has tested the same size.
+    pub(super) fn size_note(&self, hsms: &Hsms, file: &TextFile) -> Option<String> {
+        let (Some(Size(Some(given))), Source::Development(plan, _)) = (self.dev, &hsms.source) else {
+            return None;
+        };
+        let stated = plan.clone().as_stated_in(&file.saved.text).nodes?;
+        (stated != given).then(|| {
+            format!(
+                "{}: note: the cluster has {}, because `#! cluster` always overrides --dev {given}",
+                file.name,
+                counted(stated as usize, "HSM")
+            )
+        })
     }
 
     /// Returns whether the HSMs are those of `--config`, and so keep their users and keys when the program ends.

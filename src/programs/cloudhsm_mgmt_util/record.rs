@@ -79,6 +79,10 @@ impl RecordArguments {
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
 
         let hsms = self.hsms.load()?;
+        if let Some(note) = self.hsms.size_note(&hsms, &file) {
+            console::report(&note);
+        }
+
         let mut recorded = None;
         let store_result = |_, ended| {
             if let Ended::Done(done) = ended {

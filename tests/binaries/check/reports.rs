@@ -168,3 +168,24 @@ fn dots_in_a_transcript_get_a_hint_at_the_wildcard() {
         assert_eq!(stderr.contains(":2: hint: in a transcript, the wildcard is [..]"), has_hint, "{output}");
     }
 }
+
+#[test]
+fn a_run_says_once_that_the_size_of_a_file_overrides_the_option() {
+    let note = "note: the cluster has 2 HSMs, because `#! cluster` always overrides --dev 1\n";
+    let page = Page::of(&["aws-cloudhsm>listUsers"]);
+    assert_eq!(
+        page.check(&["page.md", "--strict", "--dev", "1"]).with_code(0).stderr,
+        format!("page.md: {note}")
+    );
+    for options in [&["--dev", "2"][..], &["--dev"], &[]] {
+        assert_eq!(page.check(options).with_code(0).stderr, "", "{options:?}");
+    }
+
+    let setup = Kept::new("#! cluster 2\n");
+    for (options, script) in
+        [(&[][..], "#! cluster 2\nlistUsers\n"), (&["--setup", setup.path()], "listUsers\n")]
+    {
+        let recorded = run(console(&["record", "-", "--dev", "1"]).args(options), script).with_code(0);
+        assert_has(&recorded.stderr, note);
+    }
+}

@@ -14,7 +14,7 @@ pub(super) mod verdict;
 
 use std::num::NonZero;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::thread;
 use std::time::Instant;
 
@@ -110,6 +110,8 @@ With --strict, a warning gives 2 if it is known before the file runs, and otherw
 /// The result of one file, before anything is printed or written.
 struct Checked {
     case: Case,
+    /// The note that the file's cluster has another size than `--dev N` asks for.
+    size_note: Option<String>,
     /// For a page, the line that says how many commands have run, and what was left out.
     coverage: String,
     /// What the sessions have reported on standard error.
@@ -161,8 +163,9 @@ impl CheckArguments {
             let (file, later) = found.get(index..)?.split_first()?;
             Some(self.check_file(&hsms, file, later, worker, &stopped_by))
         };
+        let size_noted = Once::new();
         let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
-            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print),
+            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print, &size_noted),
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         });
@@ -214,7 +217,8 @@ impl CheckArguments {
     ) -> Checked {
         let start = Instant::now();
         let case = Case::new(&found.path, Verdict::NotRun);
-        let mut checked = Checked { case, coverage: String::new(), reports: String::new(), update: None };
+        let mut checked =
+            Checked { case, size_note: None, coverage: String::new(), reports: String::new(), update: None };
 
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
@@ -276,6 +280,7 @@ impl CheckArguments {
             verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
         }
         findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(&self.values, hsms.kind())));
+        checked.size_note = self.hsms.size_note(hsms, &file);
         if let Some(page) = file.page() {
             checked.coverage = left_out::describe(&file.name, page, &played, self.verbose);
         }
@@ -411,7 +416,11 @@ impl CheckArguments {
 impl Checked {
     /// Updates the file, and prints the result. Only the main thread calls this, because after a signal the program may
     /// exit while a worker is still running.
-    fn publish(mut self, print: fn(&str)) -> Case {
+    fn publish(mut self, print: fn(&str), size_noted: &Once) -> Case {
+        // All files of a directory may state their size, so a run gives this note only for the first such file.
+        if let Some(note) = &self.size_note {
+            size_noted.call_once(|| console::report(note));
+        }
         print(&printed(&self.case.diff));
         print(&printed(&self.coverage));
         if let Some((file, text)) = self.update
