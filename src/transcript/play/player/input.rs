@@ -35,6 +35,13 @@ impl<S: Stage> Player<S> {
     /// Returns the index of the next line that has this prompt, and the text after the prompt. The search for a command
     /// covers the rest of the session's lines. The search for other input ends at the next command.
     fn find(&self, prompt: &str, wanted: LineKind) -> Option<(usize, String)> {
+        let (at, _, typed) = self.find_any(&[prompt], wanted)?;
+        Some((at, typed))
+    }
+
+    /// Works like [`find`](Self::find) for the next line that has any of these prompts, and also returns that prompt.
+    /// If the line fits several prompts, the first of them counts.
+    fn find_any<'p>(&self, prompts: &[&'p str], wanted: LineKind) -> Option<(usize, &'p str, String)> {
         let mut lookalikes = self.lookalikes();
         for at in self.next..self.end {
             let parsed = self.parsed_lines.get(at)?;
@@ -42,25 +49,28 @@ impl<S: Stage> Player<S> {
             let looks_like = parsed.kind;
             let kind = lookalikes.kind(line, looks_like);
             let is_unprompted = parsed.source != Source::Prompted;
-            let typed = match kind {
+            let found = match kind {
                 // The command has printed this line, which only looks like input, as a key's label can.
                 _ if kind != looks_like => None,
                 LineKind::Command(_) if !matches!(wanted, LineKind::Command(_)) => return None,
                 // The command of a run line has no prompt of its own, so it matches any command prompt of its tool:
                 // `server0>` as well as `aws-cloudhsm>`.
                 LineKind::Command(_) if is_unprompted && kind == wanted => {
-                    parsed.prompted().map(|(_, typed)| typed)
+                    prompts.first().copied().zip(parsed.prompted().map(|(_, typed)| typed))
                 }
                 LineKind::Unanswered | LineKind::Input | LineKind::Unrecognized => None,
-                _ => strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end())),
+                _ => prompts.iter().find_map(|prompt| {
+                    let typed = strip_prompt(line, prompt).or(strip_prompt(line, prompt.trim_end()))?;
+                    Some((*prompt, typed))
+                }),
             };
 
-            if let Some(typed) = typed {
+            if let Some((prompt, typed)) = found {
                 // A terminal shows the session's state beside the command. In a copied session, blanks may remain where
                 // the state was erased. They must not follow the backslash that continues a command.
                 let typed =
                     if self.kind(at + 1) == LineKind::Continuation { typed.trim_end() } else { typed };
-                return Some((at, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
+                return Some((at, prompt, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
             }
         }
         None
@@ -302,8 +312,10 @@ impl<S: Stage> Console for Player<S> {
     /// Selects whichever of the two prompts the transcript has next.
     fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
         let wanted = LineKind::Command(tool_of(for_programs.trim_end()));
-        let position = |prompt| self.find(prompt, wanted).map_or(self.end, |(at, _)| at);
-        if position(with_line_editing) < position(for_programs) { with_line_editing } else { for_programs }
+        // Most files have only one of the prompts. A separate search for the other prompt would read the rest of the
+        // file before every command.
+        self.find_any(&[for_programs, with_line_editing], wanted)
+            .map_or(for_programs, |(_, prompt, _)| prompt)
     }
 
     fn print(&mut self, text: &str) {
