@@ -32,6 +32,8 @@ pub(super) enum ProgramError {
     JsonAtTerminal,
     #[error("--syntax-check needs a script: FILE, -f FILE, -c COMMAND or a pipe")]
     NoScriptToCheck,
+    #[error("record needs a script: give its file as SCRIPT, or pipe it in")]
+    NoScriptToRecord,
     #[error("--var: the form is NAME=VALUE")]
     MalformedVariable,
     #[error(

@@ -4,6 +4,7 @@
 //! as `#! cluster 3`.
 
 use std::fs;
+use std::io::{self, IsTerminal};
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
@@ -29,9 +30,9 @@ use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback,
 #[derive(Args)]
 #[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
 pub(super) struct RecordArguments {
-    /// The script, of at most 10 MB; - is standard input
+    /// The script, of at most 10 MB; - is standard input [default: standard input, unless that is a terminal]
     #[arg(value_name = "SCRIPT")]
-    script: PathBuf,
+    script: Option<PathBuf>,
 
     #[command(flatten)]
     hsms: HsmArguments,
@@ -65,8 +66,12 @@ Exit codes:
 impl RecordArguments {
     /// Prints the transcript; returns the exit code.
     pub(super) fn run(self) -> Result<u8, ProgramError> {
-        let is_piped = self.script == Path::new("-");
-        let file = TextFile::read(if is_piped { Path::new("/dev/stdin") } else { &self.script })?;
+        let path = match self.script.as_deref() {
+            Some(path) if path != Path::new("-") => path,
+            None if io::stdin().is_terminal() => return Err(ProgramError::NoScriptToRecord),
+            Some(_) | None => Path::new("/dev/stdin"),
+        };
+        let file = TextFile::read(path)?;
         let name = file.name.clone();
         let invalid = |findings| ProgramError::Recording { name: name.clone(), findings };
 

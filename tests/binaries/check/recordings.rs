@@ -1,6 +1,7 @@
 //! `record` reads a script as the tools do, and `check` accepts the recording.
 
 use testutils::process::{console, run};
+use testutils::terminal::Session;
 
 use super::page::{Page, assert_has};
 use super::{Kept, check};
@@ -64,4 +65,15 @@ fn any_password_but_that_of_the_factory_login_gets_a_warning() {
         let recorded = run(&mut console(&["record", "--dev", "1", "-"]), &script).with_code(0);
         assert_eq!(recorded.stderr.contains("the transcript contains its secrets"), warns, "{script}");
     }
+}
+
+#[test]
+fn a_pipe_needs_no_dash_but_a_terminal_needs_a_file() {
+    let record = |arguments: &[&str]| run(&mut console(arguments), "listUsers\n").with_code(0).stdout;
+    assert_eq!(record(&["record", "--dev", "1"]), record(&["record", "--dev", "1", "-"]));
+
+    let arguments = [env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), "record", "--dev", "1"].map(str::to_owned);
+    let mut terminal = Session::start(&arguments, "xterm");
+    terminal.wait_for("record needs a script");
+    assert_eq!(terminal.wait_for_end().exit_code(), 2);
 }
