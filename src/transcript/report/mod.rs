@@ -5,4 +5,5 @@ pub(super) mod diff;
 mod mask;
 pub(super) mod playback;
 pub(super) mod stabilize;
+mod unmatched;
 mod update;

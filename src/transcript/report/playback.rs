@@ -7,6 +7,7 @@ use protocol::Secret;
 use super::diff::{OutputStarts, first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
+use super::unmatched::UnmatchedOutput;
 use crate::outcome::{CommandResult, Unstable};
 use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
@@ -52,6 +53,8 @@ pub struct Playback {
     /// The lines at which each command's output begins, for the headers of the diff. `None` for a recording, which has
     /// no saved transcript.
     pub(crate) output_starts: Option<OutputStarts>,
+    /// The outputs that a report shows below the diff, because the diff has no replacement for a line of the page.
+    pub(crate) unmatched_outputs: Vec<UnmatchedOutput>,
     /// Hides the file's passwords.
     pub(crate) mask: Mask,
 }
@@ -71,7 +74,11 @@ impl Playback {
 
         let findings = take_findings(&mut log, evaluation, &compared);
         let unplayed = take_unplayed_lines(&mut log, &compared, form);
-        let changes = changes_with_wildcards(&log, compared, &evaluation.comparison.bindings, testbed);
+        // A wildcard such as `[=kcv-1]` names a value. The wildcards are chosen only after all comparisons, so that a
+        // new line can reuse the name that a later line has given to the same value.
+        let mut wildcards = Wildcards::new(&evaluation.comparison.bindings, &log.origins.stable());
+        let changes = changes_with_wildcards(&log, compared, &mut wildcards, testbed);
+        let unmatched_outputs = UnmatchedOutput::all(&log, &findings, &mut wildcards);
 
         // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
         // Markdown page may show the whole startup banner of a tool.
@@ -92,6 +99,7 @@ impl Playback {
             findings,
             changes,
             output_starts,
+            unmatched_outputs,
         };
         playback.mask_messages(&log.answers);
         playback
@@ -129,14 +137,17 @@ impl Playback {
         differ(&self.changes)
     }
 
-    /// Returns the unified diff from the transcript to [`text`](Self::text), without passwords.
+    /// Returns the unified diff from the transcript to [`text`](Self::text), without passwords. If the diff has no
+    /// replacement for a line of a Markdown page, the command's output follows the diff.
     #[must_use]
     pub fn diff(&self, name: &str) -> String {
         if !self.differs() {
             return String::new();
         }
         let mask = self.file_mask();
-        unified(&self.changes, self.output_starts.as_ref(), name, |line| mask.line(line))
+        let mut diff = unified(&self.changes, self.output_starts.as_ref(), name, |line| mask.line(line));
+        diff.extend(self.unmatched_outputs.iter().map(|output| output.render(name, &mask)));
+        diff
     }
 
     /// Returns the line number and the text of the first command whose output differs, without its password. If that
@@ -197,16 +208,12 @@ fn take_unplayed_lines(log: &mut Log, compared: &[Vec<Change>], form: Form) -> V
 }
 
 /// Joins the changes of all entries. In the new lines, wildcards replace the values that may differ in the next run.
-///
-/// A wildcard such as `[=kcv-1]` names a value. Call this only after all comparisons, so that a new line can reuse the
-/// name that a later line has given to the same value.
 fn changes_with_wildcards(
     log: &Log,
     compared: Vec<Vec<Change>>,
-    bindings: &Bindings,
+    wildcards: &mut Wildcards,
     testbed: &Testbed,
 ) -> Vec<Change> {
-    let mut wildcards = Wildcards::new(bindings, &log.origins.stable());
     let mut all_changes = Vec::new();
     for (entry, changes) in log.entries.iter().zip(compared) {
         if let Entry::Output(output) = entry
@@ -214,7 +221,7 @@ fn changes_with_wildcards(
         {
             wildcards.begin(&unstable(&command.result, testbed));
         }
-        all_changes.extend(stabilized(changes, &mut wildcards));
+        all_changes.extend(stabilized(changes, wildcards));
     }
     all_changes
 }

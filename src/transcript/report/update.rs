@@ -16,7 +16,18 @@ impl Layout {
     /// Takes the playback of the [bare transcript](Self::transcript), and returns the playback of the file, whose text
     /// and changes include the prose and the margins. `new_line` edits each added line, given the index of the file's
     /// line that it precedes.
-    pub(crate) fn apply_to_file(&self, bare: Playback, new_line: impl Fn(usize, &str) -> String) -> Playback {
+    pub(crate) fn apply_to_file(
+        &self,
+        mut bare: Playback,
+        new_line: impl Fn(usize, &str) -> String,
+    ) -> Playback {
+        // A report shows these lines as it shows added lines, so `new_line` must hide the same values in them.
+        for output in &mut bare.unmatched_outputs {
+            for line in &mut output.lines {
+                *line = new_line(output.number, line);
+            }
+        }
+
         let ending = self.lines.first().map(|line| line.ending).filter(|ending| !ending.is_empty());
         let mut file = UpdatedFile { ending: ending.unwrap_or("\n"), ..UpdatedFile::default() };
         let mut lines = self.lines.iter();

@@ -189,3 +189,37 @@ fn a_run_says_once_that_the_size_of_a_file_overrides_the_option() {
         assert_has(&recorded.stderr, note);
     }
 }
+
+#[test]
+fn the_output_follows_the_diff_if_a_line_gets_no_replacement() {
+    let generate = |label: &str| format!("<!-- #! setup genSymKey -t 31 -s 32 -l {label} -->\n");
+    let page = |keys: &str| {
+        Page::with(&format!(
+            "<!-- #! var label=hidden-label -->\n<!-- #! setup loginHSM CU alice crypto123 -->\n{keys}{}",
+            fenced(
+                "aws-cloudhsm > login --username alice --role crypto-user --password crypto123\n\
+                 aws-cloudhsm > key list --verbose\n...\n\"extractable\": false,\n..."
+            )
+        ))
+    };
+
+    let short = page(&generate("<label>"));
+    let before = short.text();
+    let stdout = short.check(&["--update", "--junit", "report.xml"]).with_code(1).stdout;
+    let (_, output) = stdout.split_once("\npage.md:14: this run printed:\n").unwrap();
+    for line in [r#""extractable": true,"#, r#""label": "<label>","#, r#""check-value": "0x[=kcv-1]","#] {
+        assert_has(output, line);
+    }
+    assert!(!output.contains("more line"), "{output}");
+    assert_has(&fs::read_to_string(short.0.path().join("report.xml")).unwrap(), "extractable&quot;: true,");
+    assert_eq!(short.text(), before);
+
+    // The label of these keys is also a password.
+    let report = page(&generate("crypto123").repeat(5)).report(&[], 1);
+    assert_has(&report, " more lines)\n");
+    assert_has(&report, r#""label": "********","#);
+    assert!(report.lines().count() < 120, "{report}");
+
+    let replaced = Page::of(&["aws-cloudhsm>listUsers\nWrong.\n..."]).report(&[], 1);
+    assert!(!replaced.contains("this run printed"), "{replaced}");
+}
