@@ -82,6 +82,22 @@ pub(super) fn shell_explanation(command: &Command) -> Option<Finding> {
 
 /// Returns the explanation for the first login that has failed because the cluster is not activated.
 pub(crate) fn activation_explanation(log: &Log, form: Form) -> Option<Finding> {
+    let login = log.login_before_activation?;
+    // The file's own activation may have failed, for example because the variable of `-env` is not set. That failure is
+    // reported, and a second activation would not mend the file.
+    if log.commands.iter().take_while(|command| command.number < login).any(is_activation) {
+        return None;
+    }
+
     let directive = if form.hides_directives() { HIDDEN_ACTIVATION } else { ACTIVATION };
-    Some(FindingKind::NotActivated(directive).at(log.login_before_activation?))
+    Some(FindingKind::NotActivated(directive).at(login))
+}
+
+/// Returns whether a command on a cluster that is not activated is an attempt to activate it. Only PRECO can be logged
+/// in there, so every `changePswd` counts.
+fn is_activation(command: &Command) -> bool {
+    match command.typed {
+        Some((Tool::Cli, _)) => command.line().split_whitespace().any(|word| word == "activate"),
+        Some((Tool::Console | Tool::Keys, _)) | None => command.name() == Some("changePswd"),
+    }
 }

@@ -5,8 +5,8 @@ use std::fs;
 use testutils::environment::clean_command;
 use testutils::process::{run, utf8};
 
-use super::check;
 use super::page::{HEAD, Page, assert_has, fenced};
+use super::{Kept, check};
 
 const KEYS: &str = "Command: loginHSM -u CU -s alice -p crypto123";
 
@@ -95,4 +95,23 @@ fn a_low_soft_limit_on_open_files_is_raised() {
     let mut shell = clean_command("sh");
     shell.args(["-c", "ulimit -Sn 24 && exec \"$0\" check --jobs 4 page.md page.md page.md page.md"]);
     run(shell.arg(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util")).current_dir(page.0.path()), "").with_code(0);
+}
+
+#[test]
+fn a_file_whose_activation_fails_is_not_told_to_add_one() {
+    let login = "aws-cloudhsm>loginHSM CO admin -env UNSET\nloginHSM success on server 0(127.0.1.1)\n";
+    let activation =
+        "aws-cloudhsm>loginHSM PRECO admin password\naws-cloudhsm>changePswd PRECO admin -env UNSET\n";
+    for (text, has_hint) in [
+        (format!("{activation}{login}"), false),
+        (format!("{activation}{}", login.replace("-env UNSET", "officer123")), false),
+        (
+            format!("aws-cloudhsm > cluster activate --password short\n#! tool cloudhsm_mgmt_util\n{login}"),
+            false,
+        ),
+        (format!("{login}aws-cloudhsm>changePswd CU alice -env UNSET\n"), true),
+    ] {
+        let stderr = check(&["--dev", "1", Kept::new(&text).path()]).with_code(1).stderr;
+        assert_eq!(stderr.contains("this directive activates it"), has_hint, "{text}{stderr}");
+    }
 }
