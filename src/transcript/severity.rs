@@ -111,7 +111,8 @@ impl FindingKind {
             | Self::EllipsisInTranscript
             | Self::TooLongToAlign
             | Self::MayBeShell(_)
-            | Self::NeverAsked => Severity::Explanation,
+            | Self::NeverAsked
+            | Self::BelowQuit(_) => Severity::Explanation,
             Self::TextDiffers
             | Self::LostStep(_)
             | Self::GapAboveDeletion { .. }

@@ -11,11 +11,12 @@ use std::rc::Rc;
 use crate::console::{
     Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, redact_complete_line, report,
 };
+use crate::outcome::Outcome;
 use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
-use crate::transcript::finding::FindingKind;
+use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Command, Journal, Mark};
 use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
 use protocol::Secret;
@@ -91,8 +92,22 @@ impl<'a> Recorder<'a> {
     pub(crate) fn finish(&mut self) {
         self.journal.discard_last_prompt(self.exhausted_at.unwrap_or(self.journal.mark()));
         self.has_ended = true;
+        let explanation = self.command_below_quit();
+        self.journal.log().findings.extend(explanation);
         self.record_until(self.lines.len());
         self.journal.log().close(String::new(), 0);
+    }
+
+    /// If a command such as `quit` has ended the session, returns the explanation for the first command below it.
+    fn command_below_quit(&self) -> Option<Finding> {
+        if self.journal.log().current()?.result.outcome != Outcome::Quit {
+            return None;
+        }
+        (self.offset + 1..).zip(&self.lines).skip(self.lines_recorded).find_map(|(number, line)| {
+            // Several tools have commands such as `listUsers`, so prefer the tool that has just ended.
+            let tool = if self.tool.accepts(line) { self.tool } else { Tool::intended(line)? };
+            Some(FindingKind::BelowQuit(tool.name()).at(number))
+        })
     }
 
     /// Accounts for the lines before the index `until` that no prompt has taken. Comments are kept, and directives are

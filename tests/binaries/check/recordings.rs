@@ -77,3 +77,21 @@ fn a_pipe_needs_no_dash_but_a_terminal_needs_a_file() {
     terminal.wait_for("record needs a script");
     assert_eq!(terminal.wait_for_end().exit_code(), 2);
 }
+
+#[test]
+fn commands_below_quit_are_told_how_to_start_a_second_session() {
+    let record = |script: &str| run(&mut console(&["record", "--dev", "1", "-"]), script);
+    for (above, below, tool) in [
+        ("listUsers\nquit\n", "listUsers\nlistUsers\n", "cloudhsm_mgmt_util"),
+        ("findKey\nexit\n", "listUsers\n", "key_mgmt_util"),
+        ("listUsers\nquit\n", "user list\n", "cloudhsm-cli"),
+    ] {
+        let stderr = record(&format!("{above}# Again.\n{below}")).with_code(1).stderr;
+        assert_has(&stderr, &format!(":4: hint: the session has ended; a line `#! tool {tool}` above"));
+        assert_eq!(stderr.matches("#! tool").count(), 1, "{stderr}");
+        record(&format!("{above}#! tool {tool}\n{below}")).with_code(0);
+    }
+
+    let stopped = record("#! options --on-error stop\ngetKeyInfo 6\nlistUsers\n").with_code(1).stderr;
+    assert!(!stopped.contains("#! tool"), "{stopped}");
+}
