@@ -223,3 +223,10 @@ fn the_output_follows_the_diff_if_a_line_gets_no_replacement() {
     let replaced = Page::of(&["aws-cloudhsm>listUsers\nWrong.\n..."]).report(&[], 1);
     assert!(!replaced.contains("this run printed"), "{replaced}");
 }
+
+#[test]
+fn a_page_with_a_step_that_was_not_played_does_not_claim_to_leave_out_nothing() {
+    let report = Page::of(&["aws-cloudhsm>listUsers\nserver0>listUsers"]).report(&[], 1);
+    assert_has(&report, "page.md: ran 1 command\n");
+    assert_has(&report, "not played: server0>listUsers");
+}

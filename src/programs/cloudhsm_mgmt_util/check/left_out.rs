@@ -46,6 +46,13 @@ pub(super) fn describe(name: &str, page: &Page, played: &Playback, is_verbose: b
         .filter(|(count, ..)| *count > 0)
         .map(|(count, noun, rest)| counted(*count, noun) + rest);
     let kinds = kinds.collect::<Vec<_>>().join(", ");
-    let kinds = if kinds.is_empty() { "nothing" } else { &kinds };
-    format!("{name}: ran {}; left out {kinds}\n{list}", counted(played.commands, "command"))
+    let left_out = if !kinds.is_empty() {
+        format!("; left out {kinds}")
+    } else if played.unplayed.is_empty() {
+        "; left out nothing".to_owned()
+    } else {
+        // The report goes on to name steps that were not played, which "left out nothing" would contradict.
+        String::new()
+    };
+    format!("{name}: ran {}{left_out}\n{list}", counted(played.commands, "command"))
 }
