@@ -27,13 +27,13 @@ pub(crate) enum AfterFailedSelection {
 
 impl Session<'_> {
     /// Call this before a line that is meant to select a server, even if the line is misspelt. The line counts as
-    /// failed until [`settle_selection`](Self::settle_selection) is called.
-    pub(crate) fn begin_selection(&mut self) {
+    /// failed until [`clear_failed_selection`](Self::clear_failed_selection) is called.
+    pub(crate) fn assume_selection_fails(&mut self) {
         self.selection.failed_line = self.console.command_line_number();
     }
 
     /// Records that commands now go where the script wants them.
-    pub(super) fn settle_selection(&mut self) {
+    pub(super) fn clear_failed_selection(&mut self) {
         self.selection.failed_line = None;
     }
 
@@ -41,7 +41,7 @@ impl Session<'_> {
     /// command's prompts, so that a script's answers are not read as commands.
     pub(super) fn check_selection(&mut self) -> Result<(), Stop> {
         let Some(line) = self.selection.failed_line else { return Ok(()) };
-        let cause = format!("line {line} has failed to select a server");
+        let cause = format!("the server command in line {line} has failed");
 
         match self.selection.policy {
             AfterFailedSelection::Change => Ok(()),

@@ -41,7 +41,8 @@ impl ExecConfig {
 
     fn in_place_of(named: &Path, replaceable: &[&str]) -> Option<Self> {
         let path = PathBuf::from(env::var_os("CLOUDHSM_CONSOLE_CONFIG")?);
-        // A user may have set the variable to the file of a real cluster. Only that of `hsmd exec` is trusted.
+        // A user may have set the variable for a real cluster. So it counts only if its file lies in
+        // `CLOUDHSM_CLUSTER_DIR`, as it does under `hsmd exec`.
         let directory = test_directory_of(&path)?;
         let is_replaceable = replaceable.iter().any(|file| resolved(Path::new(file)) == resolved(named));
         if !is_replaceable || !INSTALLED_FILES.iter().all(|file| is_unconfigured(Path::new(file))) {

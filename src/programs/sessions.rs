@@ -150,14 +150,16 @@ fn prepare(
 
 /// Decides what happens to a change after a failed `server` command.
 ///
-/// Only piped input goes on after a failure without anybody's consent: a person sees the failure, and the author of a
+/// Only piped input goes on after a failure unnoticed and by default. A person sees the failure, and the author of a
 /// script who passes `--on-error` has chosen what follows it.
 fn after_failed_selection(console: &dyn Console, testbed: &Testbed) -> AfterFailedSelection {
     let is_piped = console.reads_standard_input() && !io::stdin().is_terminal();
     if !is_piped || testbed.arguments().on_error.is_some() {
         return AfterFailedSelection::Change;
     }
-    if testbed.supports_directives() { AfterFailedSelection::Warn } else { AfterFailedSelection::Refuse }
+    // A cluster that accepts directives may still be a lasting one, which `CLOUDHSM_CLUSTER_DIR` names for `hsmd fault`.
+    let is_test_cluster = testbed.dev().is_some() || testbed.is_temporary();
+    if is_test_cluster { AfterFailedSelection::Warn } else { AfterFailedSelection::Refuse }
 }
 
 /// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.

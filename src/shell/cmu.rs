@@ -38,7 +38,7 @@ impl Shell for Session<'_> {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         self.descriptors.was_read_by_command = false;
         if is_meant_to_select_server(line) {
-            self.begin_selection();
+            self.assume_selection_fails();
         }
 
         let (name, outcome) = match COMMANDS.find(word) {
@@ -73,7 +73,7 @@ impl Shell for Session<'_> {
         if let Some(line) = self.console.rejected_line() {
             self.skip_unread_password(line.expose());
             if is_meant_to_select_server(line.expose()) {
-                self.begin_selection();
+                self.assume_selection_fails();
             }
         }
         self.record("", "", Outcome::Failed);

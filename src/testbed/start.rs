@@ -274,7 +274,7 @@ fn test_directory() -> Option<PathBuf> {
     Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()
 }
 
-/// Returns the policy for files that the environment calls for.
+/// Returns the policy for writing files, which depends on `CLOUDHSM_CLUSTER_DIR`.
 ///
 /// Under `hsmd exec`, the cluster's keys end with the run, so a key file that is older than the cluster is copied before
 /// a command overwrites it. Any configuration may lead to that cluster, so the policy does not depend on the file.

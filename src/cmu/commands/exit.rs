@@ -19,8 +19,8 @@ struct Exit;
 
 impl Action for Exit {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // After a failed `server`, this command fails too. But the script has still left the lines for that server.
-        session.settle_selection();
+        // After a failed `server`, this command may fail too. It still ends the lines that were meant for that server.
+        session.clear_failed_selection();
         let selected_server = session.pinned.take();
         if selected_server.is_some() {
             return Ok(());

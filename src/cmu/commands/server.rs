@@ -31,7 +31,7 @@ impl Action for EnterServerMode {
         // Select the server even if it is not connected: the following commands are meant for it, and must not go to
         // all the others.
         session.pinned = Some(self.number);
-        session.settle_selection();
+        session.clear_failed_selection();
         let mode = match session.server(self.number) {
             Some(server) if !server.is_connected() => {
                 return Err(Stop::failed(format!("{server} is not connected")));

@@ -6,7 +6,7 @@ use testutils::cluster::{Cluster, PASSWORD};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, console, program_path, run, utf8};
 
-const REFUSAL: &str = "line 2 has failed to select a server, so nothing was changed";
+const REFUSAL: &str = "the server command in line 2 has failed, so nothing was changed";
 
 /// Pipes these lines into the console, below a login as the CO.
 fn pipe(cluster: &Cluster, options: &[&str], lines: &str) -> Exited {
@@ -44,6 +44,10 @@ fn every_way_to_miss_a_server_holds_back_a_deletion() {
     shell.args(["-c", r#""$0" "$1" < script"#]).args([program_path("cloudhsm_mgmt_util"), cluster.config()]);
     assert!(run(shell.current_dir(cluster.path("")), "").with_code(1).stderr.contains(REFUSAL));
 
+    // The variable lets the cluster accept directives, but the cluster still lasts.
+    let log = run(shell.env("CLOUDHSM_CLUSTER_DIR", cluster.path("")), "").with_code(1).stderr;
+    assert!(log.contains(REFUSAL), "{log}");
+
     assert_eq!(copies_of(&cluster, "bob"), 2);
 }
 
@@ -76,7 +80,7 @@ fn nothing_goes_to_the_server_that_was_selected_before() {
     pipe(&cluster, &[], "server 1\ndeleteUser CU bob").with_code(0);
     for change in ["syncUser bob 1", "syncKey 6 1", "syncHSM 1\ny", "deleteUser CU bob"] {
         let log = pipe(&cluster, &[], &format!("server 0\nserver 7\n{change}")).with_code(1).stderr;
-        assert!(log.contains("line 3 has failed to select a server"), "{change}: {log}");
+        assert!(log.contains("the server command in line 3 has failed"), "{change}: {log}");
         assert_eq!(copies_of(&cluster, "bob"), 1, "{change}");
     }
 }
@@ -96,7 +100,7 @@ fn changes_go_on_if_the_script_says_where_or_that_they_should() {
     .enumerate()
     {
         let log = pipe(&cluster, options, &format!("{lines}\ncreateUser CU new{index} secret123\ny")).stderr;
-        assert!(!log.contains("select a server"), "{lines}: {log}");
+        assert!(!log.contains("the server command"), "{lines}: {log}");
         assert_eq!(copies_of(&cluster, &format!("new{index}")), copies, "{lines}");
     }
 }
@@ -110,7 +114,8 @@ fn a_test_cluster_makes_the_change_and_warns() {
     );
     let played = played.with_code(1);
     assert_eq!(played.stdout.matches("deleteUser success").count(), 2, "{}", played.stdout);
-    let warning = "stdin:4: warning: line 3 has failed to select a server, so a lasting cluster would refuse";
+    let warning =
+        "stdin:4: warning: the server command in line 3 has failed, so a lasting cluster would refuse";
     assert!(played.stderr.contains(warning), "{}", played.stderr);
 }
 
