@@ -75,6 +75,8 @@ pub struct Script<R, W> {
     /// The `#!` directives before the next line. They take effect only when that line is consumed, because a prompt may
     /// just peek at it.
     directives: VecDeque<String>,
+    /// The directives that were found below `quit`, and begin another session once the current one has ended.
+    found_directives: VecDeque<String>,
     /// On a test cluster, tells whether a directive begins another session.
     is_session_start: Option<fn(&str) -> bool>,
 }
@@ -123,6 +125,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: Box::new(|_| true),
             is_halted: false,
             directives: VecDeque::new(),
+            found_directives: VecDeque::new(),
             is_session_start: None,
         }
     }
@@ -152,6 +155,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: self.on_comment,
             is_halted: self.is_halted,
             directives: self.directives,
+            found_directives: self.found_directives,
             is_session_start: self.is_session_start,
         }
     }
@@ -218,24 +222,24 @@ impl<R: io::Read, W: Write> Script<R, W> {
     }
 
     /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
-    /// one. That directive and those right above it are then queued.
-    fn queue_up_to(&mut self, is_wanted: fn(&str) -> bool) -> bool {
+    /// one. That directive and those right above it are then in `found_directives`.
+    fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
         for _ in 0..MAX_SKIPPED {
             match self.next(Waiting::Never) {
                 RawLine::Line(line) if is_directive(&line) => {
                     let is_found = is_wanted(&line);
-                    self.directives.push_back(line);
+                    self.found_directives.push_back(line);
                     if is_found {
                         return true;
                     }
                 }
                 RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
                 // The directives so far belong to this skipped line, and are skipped with it.
-                RawLine::Line(_) | RawLine::Rejected(..) => self.directives.clear(),
+                RawLine::Line(_) | RawLine::Rejected(..) => self.found_directives.clear(),
                 RawLine::End => break,
             }
         }
-        self.directives.clear();
+        self.found_directives.clear();
         false
     }
 
@@ -418,7 +422,9 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn skip_to_directive(&mut self, is_wanted: fn(&str) -> bool) {
-        if self.echoed_by == EchoedBy::Console && self.queue_up_to(is_wanted) {
+        let was_found_earlier = !self.found_directives.is_empty();
+        if was_found_earlier || (self.echoed_by == EchoedBy::Console && self.find_directive(is_wanted)) {
+            self.directives.append(&mut self.found_directives);
             self.run_directives();
         }
     }

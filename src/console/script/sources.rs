@@ -97,12 +97,12 @@ impl<R: Read, W: Write> Script<R, W> {
         match read {
             RawLine::End => self.begin_next_source(),
             RawLine::Line(line) if self.is_in_file && self.is_quit(line) => {
-                // On a test cluster, the file may begin another session below `quit`, as it would if it ran alone.
-                let has_another_session =
-                    self.is_session_start.is_some_and(|is_start| self.queue_up_to(is_start));
-                if !has_another_session {
-                    self.begin_next_source();
+                // On a test cluster, the file may begin another session below `quit`. The `quit` then runs, as it would
+                // if the file ran alone.
+                if self.is_session_start.is_some_and(|is_start| self.find_directive(is_start)) {
+                    return false;
                 }
+                self.begin_next_source();
             }
             RawLine::Line(_) | RawLine::Rejected(..) => return false,
         }

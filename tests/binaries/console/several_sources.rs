@@ -73,6 +73,13 @@ fn a_file_keeps_its_later_sessions_and_its_own_setup_file() {
     let played =
         play(&files, &["-f", "a", "-f", "sub/keys", "-c", "genSymKey -t 31 -s 32 -l k"]).with_code(0);
     assert!(played.stdout.contains("Key Handle: 6"), "{}", played.stdout);
+
+    // The second session begins in global mode, although the first one had no login.
+    let again = [("again", "server 0\nquit\n#! tool cloudhsm_mgmt_util\nlistUsers\n")];
+    assert_eq!(
+        commands(&play(&again, &["-f", "again", "-c", "q"]).with_code(0)),
+        ["server", "listUsers", "q"]
+    );
 }
 
 #[test]
