@@ -113,7 +113,7 @@ impl<R: Read, W: Write> Script<R, W> {
     }
 
     /// Ends the script because the rest of its input cannot be read.
-    fn fail_input(&mut self, reason: &str) {
+    pub(super) fn fail_input(&mut self, reason: &str) {
         self.report_at(self.line_number, reason);
         self.lost = true;
     }

@@ -223,9 +223,7 @@ impl<R: Read, W: Write> Script<R, W> {
         let is_named = matches!(self.origin, Some(Origin::Named(_)));
         let was_stopped = self.lost || self.is_halted || self.signals.caught().is_some();
         if is_named && !was_stopped && !self.passwords.had_empty_password && !io::stdin().is_terminal() {
-            self.hint(
-                "-hpswd does not read a pipe if the commands come from elsewhere; use -env NAME instead",
-            );
+            self.hint("With -c, -f or scriptfile, -hpswd takes no piped input; use -env NAME instead");
         }
     }
 

@@ -4,6 +4,7 @@
 //! source than that of its command, but finds the end of input.
 
 use std::io::{self, BufReader, Cursor, Read, Write};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -20,8 +21,8 @@ pub(crate) struct Source<R = Box<dyn Read>> {
 }
 
 enum SourceKind {
-    /// A file in this directory.
-    File(PathBuf),
+    /// A file, with the inode number that its path had when it was opened.
+    File { path: PathBuf, inode: Option<u64> },
     /// Consecutive `-c` options. All such sources have the same name, so their lines are numbered through.
     Options { lines_before: usize },
 }
@@ -34,12 +35,8 @@ pub(crate) struct ScriptDirectory(Arc<Mutex<PathBuf>>);
 impl Source {
     /// Opens a script file.
     pub(crate) fn file(path: &Path) -> io::Result<Self> {
-        let directory = path.parent().map(Path::to_owned).unwrap_or_default();
-        Ok(Self {
-            name: path.display().to_string(),
-            lines: open_file(path)?,
-            kind: SourceKind::File(directory),
-        })
+        let kind = SourceKind::File { path: path.to_owned(), inode: inode_of(path) };
+        Ok(Self { name: path.display().to_string(), lines: open_file(path)?, kind })
     }
 
     /// Returns the source for the text of consecutive `-c` options. `lines_before` counts the lines of earlier ones.
@@ -50,6 +47,10 @@ impl Source {
             kind: SourceKind::Options { lines_before },
         }
     }
+}
+
+fn inode_of(path: &Path) -> Option<u64> {
+    Some(path.metadata().ok()?.ino())
 }
 
 /// Opens a script file. If it is a pipe, no command may read from that pipe.
@@ -80,6 +81,10 @@ impl<R: Read, W: Write> Script<R, W> {
         self.later_sources = sources.into();
         self.begin_next_source();
         self
+    }
+
+    pub(crate) fn has_later_sources(&self) -> bool {
+        !self.later_sources.is_empty()
     }
 
     /// Returns the directory to which the file names in directives are relative.
@@ -114,13 +119,24 @@ impl<R: Read, W: Write> Script<R, W> {
         self.input = BufReader::new(Utf8Reader::new(lines));
         self.after_return = false;
         self.origin = Some(Origin::Named(name));
-        self.is_in_file = matches!(kind, SourceKind::File(_));
+        self.is_in_file = matches!(kind, SourceKind::File { .. });
 
-        let (directory, lines_before) = match kind {
-            SourceKind::File(directory) => (directory, 0),
-            SourceKind::Options { lines_before } => (PathBuf::new(), lines_before),
-        };
-        self.directory.set(directory);
-        self.line_number = lines_before;
+        match kind {
+            SourceKind::Options { lines_before } => {
+                self.directory.set(PathBuf::new());
+                self.line_number = lines_before;
+            }
+            SourceKind::File { path, inode } => {
+                self.directory.set(path.parent().map(Path::to_owned).unwrap_or_default());
+                self.line_number = 0;
+                // In `-c 'compareHSM 0 repair.txt' -f repair.txt`, the open file has the repairs of an earlier run.
+                if inode_of(&path).is_some_and(|now| Some(now) != inode) {
+                    let name = path.display();
+                    self.fail_input(&format!(
+                        "{name} was replaced after the start; run it in another session"
+                    ));
+                }
+            }
+        }
     }
 }

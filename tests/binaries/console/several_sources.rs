@@ -148,3 +148,18 @@ fn a_piped_password_is_not_read_and_the_hint_names_env() {
     let piped = run(&mut console(&["--dev", "1"]), "loginHSM PRECO admin -hpswd\n").with_code(1);
     assert!(!piped.stderr.contains("-env"), "{}", piped.stderr);
 }
+
+#[test]
+fn a_file_that_an_earlier_command_has_replaced_does_not_run() {
+    let options = ["-c", LOGIN, "-c", "findAllKeys 0 0 plan", "-f", "plan", "-c", "listUsers"];
+    let played = play(&[("plan", "listUsers\n")], &options).with_code(1);
+    assert_eq!(commands(&played), ["loginHSM", "findAllKeys"]);
+    assert!(played.stderr.contains("plan was replaced after the start"), "{}", played.stderr);
+}
+
+#[test]
+fn a_syntax_check_says_that_it_ends_before_the_later_sources() {
+    let log =
+        play(&[("keys", "#! tool key_mgmt_util\n")], &["--syntax-check", "-f", "keys", "-c", "xyzzy"]).stderr;
+    assert!(log.contains("keys: note: ") && log.contains("nor is any later -c or -f"), "{log}");
+}

@@ -63,8 +63,9 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, options: SessionArg
 
     if let Some(tool) = state.other_tool.get() {
         let name = check.script.name().unwrap_or_default();
+        let later = if check.script.has_later_sources() { ", nor is any later -c or -f" } else { "" };
         console::report(&format!(
-            "{PROGRAM}: {name}: note: the lines below `#! tool {}` are not checked",
+            "{PROGRAM}: {name}: note: the lines below `#! tool {}` are not checked{later}",
             tool.name()
         ));
     }
