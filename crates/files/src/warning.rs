@@ -26,12 +26,17 @@ pub fn warn_of_line_break(password: &str) {
 }
 
 /// Returns a sentence for each part of a password that was probably not meant to belong to it:
-/// [whitespace](whitespace_notes) at either end, quotation marks around it, and an option such as `-env=` at its start.
+/// [whitespace](whitespace_notes) at either end, quotation marks around it, and a byte order mark or an option such as
+/// `-env=` at its start.
 #[must_use]
 pub fn password_notes(password: &str) -> Vec<&'static str> {
     let mut notes = whitespace_notes(password);
     if is_quoted(password.trim()) {
         notes.push("The password is enclosed in quotation marks, which are part of the password.");
+    }
+    // The shell's `read` keeps the mark with which a Windows editor may begin a file.
+    if password.starts_with('\u{feff}') {
+        notes.push("The password begins with an invisible byte order mark, which is part of the password.");
     }
     if resembles_option(password) {
         notes.push(

@@ -114,6 +114,10 @@ fn a_shell_loop_over_a_regular_file_is_warned_and_told_the_way_out() {
     .with_code(0);
     cluster.play("loginHSM CU dave second123\n").with_code(0);
 
+    fs::write(cluster.path("marked"), "\u{feff}first123\n").unwrap();
+    let marked = bash(&cluster, &format!("name=mark; {{ {read}; {pass}\"; }} 3< marked")).with_code(0).stderr;
+    assert!(marked.contains("byte order mark"), "{marked}");
+
     write_script(&cluster, "createUser CU gina -fd 3\nxyzzy");
     let stopped = bash(&cluster, "console -f script 3< FILE").with_code(1).stderr;
     assert!(stopped.contains("has unread lines") && !stopped.contains("shell loop"), "{stopped}");
