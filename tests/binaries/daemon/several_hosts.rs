@@ -116,3 +116,32 @@ fn a_damaged_store_is_removed_without_the_text_of_a_panic() {
     assert!(audit.contains("damaged") && !audit.contains("panicked"), "{audit}");
     assert_eq!(remove(&cluster, "hsm1").with_code(0).stderr, "");
 }
+
+#[test]
+fn the_clients_files_tell_a_member_from_a_clones_hsm_even_without_a_majority() {
+    for (nodes, target) in [(2, 0), (3, 2)] {
+        let cluster = Cluster::new(nodes);
+        let clone = cluster.cloned(nodes);
+        fs::remove_dir_all(cluster.path("hsm1")).unwrap();
+        fs::rename(clone.path("hsm1"), cluster.path("hsm1")).unwrap();
+        let _ = fs::remove_dir_all(cluster.path("hsm2"));
+        let settings = fs::read(cluster.path("hsm1/hsmd.json")).unwrap();
+
+        let removed = remove(&cluster, &format!("hsm{target}"));
+
+        // Without `hsm0`, no member of the cluster would remain on this host, so that removal may fail.
+        assert!(target == 0 || removed.stdout.contains(&cluster.address(target)), "{}", removed.stderr);
+        assert!(!removed.stdout.contains(&clone.address(target)), "{}", removed.stdout);
+        assert_eq!(fs::read(cluster.path("hsm1/hsmd.json")).unwrap(), settings);
+    }
+}
+
+#[test]
+fn a_member_is_detached_although_another_has_lost_the_clusters_name() {
+    let cluster = Cluster::new(2);
+    fs::write(cluster.path("hsm0/cluster.name"), "").unwrap();
+
+    remove(&cluster, "hsm1").with_code(0);
+
+    assert_eq!(node_ids(&cluster, "hsm1.removed"), [1]);
+}

@@ -8,9 +8,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use super::backup::read_hsm;
-use crate::storage::directory::{DirectoryError, numbered_directories, read_cluster_name, read_settings};
+use crate::storage::directory::{
+    CA, CONFIG, DirectoryError, numbered_directories, read_cluster_name, read_settings,
+};
 use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
+use files::config::Config;
 use protocol::device::Member;
 
 /// The HSM directories in a cluster's directory, except for those of removed members.
@@ -109,23 +112,42 @@ impl LocalHsms {
 
 /// Returns those of a cluster's `directories` that have an HSM of another cluster, such as a clone.
 ///
-/// Only the HSMs record which cluster they belong to, so the cluster is taken to be the one that most of them name. If
-/// there is a tie, the HSM in `leaving`, which the user wants to remove, is the foreign one.
+/// An HSM is foreign if it does not fit the clients' files in `cluster`, and has another cluster name than the HSMs
+/// that do. If no HSM fits those files, nothing tells which cluster is meant, and no HSM counts as foreign.
 pub(super) fn foreign_directories(
+    cluster: &Path,
     directories: &[PathBuf],
     removed: &Removed,
-    leaving: &Path,
 ) -> Vec<PathBuf> {
-    let with_name = |directory: &PathBuf| Some((directory.clone(), read_cluster_name(directory).ok()?));
     let is_removed = |directory: &Path| removed.0.iter().any(|entry| directory.ends_with(&entry.directory));
     let current = directories.iter().filter(|directory| !is_removed(directory));
-    let named: Vec<(PathBuf, Vec<u8>)> = current.filter_map(with_name).collect();
+    let (fitting, others): (Vec<&PathBuf>, Vec<&PathBuf>) =
+        current.partition(|hsm| fits_client_files(hsm, cluster));
 
-    let count = |name: &Vec<u8>| named.iter().filter(|(_, other)| other == name).count();
-    let own = named.iter().max_by_key(|(directory, name)| (count(name), directory != leaving));
-    let Some((_, own_name)) = own else { return Vec::new() };
+    let own_names: Vec<Vec<u8>> = fitting.iter().filter_map(|hsm| read_cluster_name(hsm).ok()).collect();
+    if own_names.is_empty() {
+        return Vec::new();
+    }
+    let has_other_name = |hsm: &&PathBuf| read_cluster_name(hsm).is_ok_and(|name| !own_names.contains(&name));
+    others.into_iter().filter(has_other_name).cloned().collect()
+}
 
-    named.iter().filter(|(_, name)| name != own_name).map(|(directory, _)| directory.clone()).collect()
+/// Returns whether an HSM has the CA of a cluster's clients, and a member that their configuration lists. A clone has
+/// the same CA but other addresses, and an unrelated cluster another CA. A file that cannot be read proves nothing.
+fn fits_client_files(hsm: &Path, cluster: &Path) -> bool {
+    let ca = |directory: &Path| files::read_regular(directory.join(CA), files::limit::CONFIG);
+    if let (Ok(own), Ok(of_clients)) = (ca(hsm), ca(cluster))
+        && own != of_clients
+    {
+        return false;
+    }
+
+    let (Ok(settings), Ok(config)) = (read_settings(hsm), Config::load(&cluster.join(CONFIG))) else {
+        return true;
+    };
+    let is_listed =
+        |member: &Member| config.entries().iter().any(|it| it.is_at(&member.hostname, member.port));
+    settings.members.iter().any(is_listed)
 }
 
 /// Returns the node ID of the member whose address is exactly the one on which the HSM with these settings listens.

@@ -111,7 +111,7 @@ pub enum RosterError {
 /// Fails if the cluster is incomplete or full, its members disagree about the users, or a file cannot be
 /// written.
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
-    let roster = Roster::open(cluster, None)?;
+    let roster = Roster::open(cluster)?;
     let others = hsm_directories(cluster)?;
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
     let read_donor = || match &new.donor {
@@ -146,7 +146,7 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
 /// written.
 pub fn remove(cluster: &Path, name: &str) -> Result<MembershipChange, RosterError> {
     let directory = cluster.join(name);
-    let mut roster = Roster::open(cluster, Some(&directory))?;
+    let mut roster = Roster::open(cluster)?;
     roster.pair_by_node_id(name)?;
     // If the member is already recorded as removed, this call repeats an earlier removal, which may have been
     // interrupted.
@@ -205,8 +205,8 @@ struct Roster {
 
 impl Roster {
     /// Locks and reads the list of members. Settings that cannot be read are skipped, because the member to remove may
-    /// have lost its settings. One HSM's settings suffice. `leaving` is the directory of that member, if there is one.
-    fn open(cluster: &Path, leaving: Option<&Path>) -> Result<Self, RosterError> {
+    /// have lost its settings. One HSM's settings suffice.
+    fn open(cluster: &Path) -> Result<Self, RosterError> {
         if cluster.join(SETTINGS).exists() {
             return Err(RosterError::SingleHsm(cluster.to_owned()));
         }
@@ -214,8 +214,7 @@ impl Roster {
         let lock = File::open(cluster).and_then(|file| file.lock().map(|()| file));
         let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
         let removed = read_removed(cluster)?;
-        let foreign =
-            leaving.map(|leaving| foreign_directories(&directories, &removed, leaving)).unwrap_or_default();
+        let foreign = foreign_directories(cluster, &directories, &removed);
 
         let own = directories.iter().filter(|directory| !foreign.contains(directory));
         let lists = own.filter_map(|directory| read_settings(directory).ok());
