@@ -3,7 +3,7 @@
 use std::fs;
 
 use hsmd::storage::directory::read_settings;
-use testutils::cluster::{CO_PASSWORD, Cluster, listed_users, unused_net};
+use testutils::cluster::{CO_PASSWORD, Cluster, PASSWORD, listed_users, unused_net};
 use testutils::process::{Exited, Process, run};
 use testutils::slot::{unused_port, unused_ports};
 use testutils::socket::listen;
@@ -129,7 +129,7 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
     beside(&east, "hsmd cluster init --csr --nodes 1 --dir new").with_code(0);
 
     for (source, reason) in [
-        ("cluster", "have different users; name the HSM to clone"),
+        ("cluster", "have different users; give one HSM's directory"),
         ("cluster/hsm0", "cluster.crt is not a valid certificate"),
         ("new", "is not initialized"),
     ] {
@@ -139,4 +139,21 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
 
     beside(&east, "hsmd cluster clone cluster/hsm1 --dir west").with_code(0);
     assert_eq!(members(&east, "west").len(), 2);
+}
+
+#[test]
+fn keys_that_only_another_member_has_get_a_warning() {
+    let mut east = Cluster::populated(2);
+    let (net, port) = unused_net();
+    let clone = |name: &str| format!("hsmd cluster clone cluster --net {net}.0 --port {port} --dir {name}");
+    assert_eq!(beside(&east, &clone("whole")).with_code(0).stderr, "");
+
+    east.stop(0);
+    let config = east.console_with(&[&east.servers()[1]]).remove(1);
+    let generate = format!("singlecmd loginHSM -u CU -s alice -p {PASSWORD} genSymKey -t 31 -s 32 -l late");
+    beside(&east, &format!("key_mgmt_util '{config}' {generate}")).with_code(0);
+    east.stop(1);
+
+    let log = beside(&east, &clone("west")).with_code(0).stderr;
+    assert!(log.contains("hsm1 has keys that the clone lacks"), "{log}");
 }

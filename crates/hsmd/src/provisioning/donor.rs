@@ -33,16 +33,10 @@ pub(super) fn named(member: &Path, own: &Path) -> Result<Backup, DonorError> {
     Ok(backup)
 }
 
-/// Backs up one of the members in these directories, and fails unless they all have the same users. Members that are
-/// not initialized are ignored. Returns `None` if no member is initialized.
-///
-/// If any members are running, the stopped members are ignored too, because they may have missed changes.
+/// Backs up the first of the [`candidates`] in these directories, and fails unless they all have the same users.
+/// Returns `None` if no member is initialized.
 pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
-    // An HSM has a CSR only until it is initialized.
-    let initialized = members.iter().filter(|member| !member.join(CSR).exists());
-    let (running, stopped): (Vec<_>, Vec<_>) =
-        initialized.partition(|member| is_served(member).unwrap_or(true));
-    let candidates = if running.is_empty() { stopped } else { running };
+    let candidates = candidates(members);
     let Some((first, others)) = candidates.split_first() else { return Ok(None) };
     let backup = Backup::of(first)?;
     for other in others {
@@ -51,4 +45,14 @@ pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
         }
     }
     Ok(Some(backup))
+}
+
+/// Returns the members that may serve as the donor. Members that are not initialized are ignored. If any members are
+/// running, the stopped members are ignored too, because they may have missed changes.
+pub(super) fn candidates(members: &[PathBuf]) -> Vec<&PathBuf> {
+    // An HSM has a CSR only until it is initialized.
+    let initialized = members.iter().filter(|member| !member.join(CSR).exists());
+    let (running, stopped): (Vec<_>, Vec<_>) =
+        initialized.partition(|member| is_served(member).unwrap_or(true));
+    if running.is_empty() { stopped } else { running }
 }

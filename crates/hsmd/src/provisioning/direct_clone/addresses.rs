@@ -101,7 +101,7 @@ pub(super) fn choose_addresses(
 }
 
 /// Returns the first net in which the source has no address, and nothing listens on the port. If there is no such net,
-/// returns the first of all.
+/// returns 127.0.2.0.
 fn free_net(source: &SourceAddresses, port: u16) -> Ipv4Addr {
     let is_taken = |address: Ipv4Addr| source.has_address(address) || is_in_use((address, port).into());
     let is_free = |net: &u8| !(1..u8::MAX).any(|host| is_taken(Ipv4Addr::new(127, 0, *net, host)));

@@ -5,10 +5,11 @@
 
 mod addresses;
 
+use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use super::backup::BackupDefect;
+use super::backup::{Backup, BackupDefect};
 use super::clone::clone_cluster_with;
 use super::donor::{self, DonorError};
 use super::init::{InitError, MAX_NODES, Options};
@@ -47,15 +48,15 @@ pub enum CloneError {
     Init(#[from] InitError),
     #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
     NotInitialized(PathBuf),
-    #[error("{} and {} have different users; name the HSM to clone in place of its cluster", .0.display(), .1.display())]
+    #[error("{} and {} have different users; give one HSM's directory as SOURCE", .0.display(), .1.display())]
     UsersDiffer(PathBuf, PathBuf),
     #[error("{path}: cannot be cloned: {1}", path = .0.display())]
     Damaged(PathBuf, BackupDefect),
     #[error(
-        "{0} may lead to the source, which clients cannot tell from its clone; choose another --net or --port"
+        "{0} may lead to the source, which clients cannot tell from its clone; choose other addresses, or another --port"
     )]
     AddressOfSource(SocketAddr),
-    #[error("{0} is in use, perhaps by another clone; choose another --net or --port")]
+    #[error("{0} is in use, perhaps by another clone; choose other addresses, or another --port")]
     AddressInUse(SocketAddr),
 }
 
@@ -89,5 +90,21 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let cluster = choose_addresses(&taken, new, nodes, &options)?;
 
     clone_cluster_with(dir, &cluster, &mut backup, new.first_node, &options)?;
+    warn_of_other_keys(&hsms, &backup);
     Ok(read_settings(&dir.join("hsm0"))?.members)
+}
+
+/// Warns of each member that has keys which the copied member lacks. The source's members will exchange such keys by
+/// replication, but the clone will never get them.
+fn warn_of_other_keys(hsms: &[PathBuf], copied: &Backup) {
+    let cloned: BTreeSet<_> = copied.hsm.token_key_handles().collect();
+    for other in donor::candidates(hsms).into_iter().skip(1) {
+        if Backup::of(other).is_ok_and(|it| it.hsm.token_key_handles().any(|key| !cloned.contains(&key))) {
+            tracing::warn!(
+                "{} has keys that the clone lacks, because the copied HSM lacks them; start both clusters, and run \
+                 compareHSM",
+                other.display()
+            );
+        }
+    }
 }
