@@ -39,9 +39,9 @@ pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryE
         && let Ok(config) = Config::load(&directory.join(CONFIG))
     {
         // If a server was enabled or disabled after the start, the configuration no longer describes the running HSMs.
-        let servers = pair(&config, &hsms);
-        if servers.len() == positions.len() {
-            positions = servers.iter().map(|server| server.position).collect();
+        let configured: Vec<usize> = pair(&config, &hsms).iter().map(|server| server.position).collect();
+        if configured.len() == positions.len() && configured.iter().all(|it| positions.contains(it)) {
+            positions = configured;
         }
     }
 

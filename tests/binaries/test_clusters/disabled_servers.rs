@@ -58,6 +58,17 @@ fn a_fault_has_the_consoles_numbers_after_the_servers_were_reordered() {
 }
 
 #[test]
+fn a_fault_keeps_the_numbers_of_the_start_if_another_server_is_disabled_later() {
+    let cluster = marked_cluster();
+    disable(&cluster, 0);
+    let _host = start_host(&cluster);
+    edit_servers(&cluster, |servers| servers[0]["enable"] = "yes".into());
+    disable(&cluster, 1);
+
+    run(&mut hsmd(&["fault", "--dir", utf8(&cluster.path("")), "server 0 lacks CU hsm1"]), "").with_code(0);
+}
+
+#[test]
 fn a_joined_program_skips_a_server_that_was_disabled_after_the_start() {
     let cluster = marked_cluster();
     let _host = start_host(&cluster);
