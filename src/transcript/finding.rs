@@ -148,7 +148,8 @@ pub(crate) enum FindingKind {
     DeletionBelowFailure(usize),
     /// A step has failed or was not played, and the later file with this name may rely on that step.
     #[error(
-        "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures goes on"
+        "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures runs \
+         that file anyway"
     )]
     DeletionInLaterFile(String),
     #[error("the file fails, because --strict allows no warning")]

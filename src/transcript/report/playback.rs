@@ -42,9 +42,8 @@ pub struct Playback {
     pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
-    /// The line that would have kept `--update` from running a deletion at the end of the file: a step that was not
-    /// played, or a command that has failed in a file without output. `None` on a test cluster, and under
-    /// `--on-error continue`.
+    /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
+    /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
     pub(crate) unsafe_step: Option<usize>,
     /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,

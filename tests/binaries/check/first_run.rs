@@ -129,6 +129,8 @@ fn a_strict_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
         (failing.clone(), deleting.clone()),
         (failing.clone(), in_second_session.to_owned()),
         (failing.clone(), fenced(&with_prompts("aws-cloudhsm>", &deleting))),
+        // The deletion lacks its prompt, which the user would add for the second run.
+        (failing.clone(), fenced(&with_prompts("aws-cloudhsm>", LOGIN)) + &fenced(DELETION)),
         (with_prompts("aws-cloudhsm>", &failing), deleting.clone()),
         ("quit\nlistUsers\n".to_owned(), deleting.clone()),
     ] {

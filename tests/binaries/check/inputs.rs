@@ -101,6 +101,25 @@ fn a_report_keeps_one_copy_of_any_other_file() {
 }
 
 #[test]
+fn a_file_that_cannot_be_copied_is_not_replaced() {
+    // The name leaves no room for the suffix of a copy.
+    let name = "n".repeat(254);
+    let home = Home::with(&[(&name, "Some text.\n"), ("script", "listUsers\n")]);
+    let ended = home.check(&format!("--dev 1 --update --junit {name} script")).with_code(2);
+    assert_has(&ended.stderr, "no copy can be made");
+    assert_eq!(home.read(&name), b"Some text.\n");
+}
+
+#[test]
+fn on_a_configured_cluster_a_report_replaces_no_script() {
+    let cluster = Cluster::new(1);
+    let home = Home::with(&[("export", "listUsers\n"), ("delete", "listUsers\n")]);
+    let arguments = format!("--config {} --update --junit export delete", cluster.config().display());
+    assert_has(&home.check(&arguments).with_code(2).stderr, "--junit would replace a script");
+    assert_eq!(home.read("export"), b"listUsers\n");
+}
+
+#[test]
 fn a_new_directory_in_its_path_does_not_let_a_report_replace_an_input() {
     let home = Home::with(&[("test", SESSION)]);
     assert_has(&home.check("--dev 1 --junit new/../test test").with_code(2).stderr, "an input of this run");

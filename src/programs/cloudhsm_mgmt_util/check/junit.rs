@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use files::AccessError;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
@@ -13,6 +12,7 @@ use super::case::Case;
 use super::verdict::Verdict;
 use crate::console;
 use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_markdown};
+use crate::transcript::Kind;
 
 const SUITE: &str = "transcripts";
 
@@ -29,23 +29,33 @@ pub(super) fn write(path: &Path, cases: &[Case], time: Duration) -> Result<(), f
     replace_file(path, cases, time).map_err(files::unreadable(path))
 }
 
-fn replace_file(path: &Path, cases: &[Case], time: Duration) -> Result<(), AccessError> {
+fn replace_file(path: &Path, cases: &[Case], time: Duration) -> io::Result<()> {
     create_directory(path)?;
     let xml = report(cases, time)?;
     if replaces_file(path) && !is_report(path) {
         keep_copy(path)?;
     }
-    Ok(files::replace_report(path, &xml)?)
+    files::replace_report(path, &xml)
 }
 
-/// Keeps a copy of a file that is not empty, and warns the user.
-fn keep_copy(path: &Path) -> Result<(), AccessError> {
-    // A report may be written through any link, whereas the function below refuses a link that another user could have
+/// Keeps a copy of a file that is not empty, and warns the user. Fails if no copy can be made.
+fn keep_copy(path: &Path) -> io::Result<()> {
+    if path.metadata()?.len() == 0 {
+        return Ok(());
+    }
+
+    // A report may be written through any link, whereas `files::keep_copy` refuses a link that another user could have
     // placed. So pass the link's target.
-    let target = if path.is_symlink() { path.canonicalize().ok() } else { None };
-    let name = target.as_deref().unwrap_or(path).to_str();
-    let name = name.ok_or(io::Error::from(io::ErrorKind::InvalidFilename))?;
-    files::keep_copy_before_write(name, "is not a JUnit report, but --junit names it")
+    let file = if path.is_symlink() { path.canonicalize()? } else { path.to_owned() };
+    let no_copy =
+        || io::Error::other("not replaced, because it is not a JUnit report, and no copy can be made");
+    let copy = files::keep_copy(&file)?.ok_or_else(no_copy)?;
+    console::report(&format!(
+        "warning: {} is not a JUnit report, but --junit names it; the previous file is kept as {}",
+        file.display(),
+        copy.display()
+    ));
+    Ok(())
 }
 
 /// Creates the directory for a report at this path.
@@ -86,6 +96,11 @@ pub(super) fn would_destroy<'p>(
     } else {
         None
     }
+}
+
+/// Returns whether a report at this path would replace a script of commands.
+pub(super) fn is_script(path: &Path) -> bool {
+    replaces_file(path) && TextFile::peek(path).is_some_and(|file| file.saved.kind() == Kind::Script)
 }
 
 /// Returns whether the path names an existing regular file, other than one to which an output stream is redirected.

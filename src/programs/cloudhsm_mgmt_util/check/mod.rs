@@ -31,8 +31,7 @@ use crate::sanitize::printed;
 
 use crate::testbed::Testbed;
 use crate::transcript::{
-    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, has_deletion,
-    refuse_conflicts,
+    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
 };
 use case::Case;
 use search::Found;
@@ -189,7 +188,10 @@ impl CheckArguments {
             // created, writing the report gives that error.
             let _ = junit::create_directory(report);
             let inputs = found.iter().map(|file| &file.path).chain(&setups).chain(&self.hsms.config);
-            if let Some(what) = junit::would_destroy(report, inputs) {
+            // With `--junit *.txt`, the first script would not run. On a configured cluster, the next script might then
+            // delete a key that the first one was to export.
+            let script = (self.hsms.is_configured() && junit::is_script(report)).then_some("a script");
+            if let Some(what) = junit::would_destroy(report, inputs).or(script) {
                 return Err(ProgramError::ReportWouldReplace { name: case::name_of(report), what });
             }
         }
@@ -233,7 +235,7 @@ impl CheckArguments {
             });
             match played {
                 Ok((mut played, file)) => {
-                    played.findings.extend(self.deletion_in_later_file(&played, later));
+                    played.findings.extend(self.deletion_in_later_file(hsms, &played, later));
                     self.judge(hsms, file, played, &mut checked);
                 }
                 Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
@@ -256,20 +258,14 @@ impl CheckArguments {
     ///
     /// The finding ends the run. It also prevents the update, because a second run would find the failure recorded,
     /// take it for expected, and go on to the deletion.
-    fn deletion_in_later_file(&self, played: &Playback, later: &[Found]) -> Option<Finding> {
+    fn deletion_in_later_file(&self, hsms: &Hsms, played: &Playback, later: &[Found]) -> Option<Finding> {
         let has_stopped = played.findings.iter().any(|finding| finding.kind == FindingKind::Stopped);
         if !self.strict || self.mode() != Mode::Update || has_stopped {
             return None;
         }
         let line = played.unsafe_step?;
 
-        let may_delete = |found: &&Found| match TextFile::peek(&found.path) {
-            Some(TextFile { runbook: Some(runbook), .. }) => !runbook.deletions(&self.values).is_empty(),
-            Some(script) => has_deletion(&script.saved.text),
-            // A pipe cannot be read in advance, and a misspelt name may be corrected for the second run.
-            None => true,
-        };
-        let found = later.iter().filter(|found| found.verdict.is_none()).find(may_delete)?;
+        let found = later.iter().find(|found| found.may_delete(&self.values, hsms.kind()))?;
         Some(FindingKind::DeletionInLaterFile(case::name_of(&found.path)).at(line))
     }
 

@@ -10,14 +10,32 @@ use std::{fs, io};
 use files::{AccessError, Text, limit};
 
 use super::verdict::Verdict;
-use crate::programs::cloudhsm_mgmt_util::text_file::is_markdown;
-use crate::transcript::{Finding, FindingKind, Runbook};
+use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_markdown};
+use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, has_deletion};
 
 /// A file to check, or a path that is only reported as skipped or invalid.
 pub(super) struct Found {
     pub(super) path: PathBuf,
     /// The verdict and its reason, if they are known without playing anything.
     pub(super) verdict: Option<(Verdict, Finding)>,
+}
+
+impl Found {
+    /// Returns whether the file may delete a key or a user. `values` has the arguments of `--var`.
+    ///
+    /// A file that cannot run as it is counts too, because the user may correct it for the next run. So does a pipe,
+    /// which cannot be read in advance.
+    pub(super) fn may_delete(&self, values: &[String], cluster: ClusterKind) -> bool {
+        if let Some((verdict, _)) = self.verdict {
+            return verdict != Verdict::Skipped;
+        }
+        let Some(file) = TextFile::peek(&self.path) else { return true };
+        let Some(runbook) = &file.runbook else { return has_deletion(&file.saved.text) };
+
+        !runbook.deletions(values).is_empty()
+            || runbook.prepare(values, cluster).is_err()
+            || !runbook.warnings(values, cluster).is_empty()
+    }
 }
 
 /// Returns the named files, and the files in the named directories.
