@@ -29,7 +29,7 @@ impl Session<'_> {
     /// Call this before a line that is meant to select a server, even if the line is misspelt. The line counts as
     /// failed until [`clear_failed_selection`](Self::clear_failed_selection) is called.
     pub(crate) fn assume_selection_fails(&mut self) {
-        self.selection.failed_line = self.console.command_line_number();
+        self.selection.failed_line = self.console.last_command_line_number();
     }
 
     /// Records that commands now go where the script wants them.

@@ -155,8 +155,8 @@ pub trait Console {
         None
     }
 
-    /// Returns the position of a script's last command line, counting from 1. Other consoles count no lines.
-    fn command_line_number(&self) -> Option<usize> {
+    /// Returns the position of a script's last command line, counting from 1. Other consoles return `None`.
+    fn last_command_line_number(&self) -> Option<usize> {
         None
     }
 

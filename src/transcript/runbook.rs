@@ -155,7 +155,7 @@ impl Runbook {
     }
 
     /// Returns the numbers of the lines that delete a key or a user on a lasting cluster. `given` has the arguments of
-    /// `--var`, because a command may be valid, and so be recognized, only with the values of its placeholders.
+    /// `--var`, because the parser recognizes a deletion only once its placeholders are filled in.
     pub(crate) fn deletions(&self, given: &[String]) -> Vec<usize> {
         let filled = self.filled(given, ClusterKind::Lasting);
         // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.

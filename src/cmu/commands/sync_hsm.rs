@@ -179,7 +179,7 @@ impl SyncHsm {
         // `syncHSM 1 2` may be meant as two destinations, but selects the keys of user 2, who is the appliance user.
         if owner.user_type != UserType::Cu {
             session.console.warn(&format!(
-                "The last word selects the keys of {owner}, but only a CU owns keys. The destination is one server, \
+                "The last word is taken for a user, {owner}, but only a CU owns keys. syncHSM takes one destination, \
                  or all."
             ));
         }
@@ -402,7 +402,7 @@ impl SyncRun<'_, '_> {
                 Some(_) => self.session.tally.note_differences(),
                 None => {
                     are_all_compared = false;
-                    self.session.tally.unusable(result.destination, "not compared afterwards");
+                    self.session.tally.unusable(result.destination, "could not be compared after the copies");
                 }
             }
             text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));

@@ -379,7 +379,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         self.passwords.rejected_line.clone()
     }
 
-    fn command_line_number(&self) -> Option<usize> {
+    fn last_command_line_number(&self) -> Option<usize> {
         Some(self.command_line_number)
     }
 

@@ -152,7 +152,7 @@ impl EditorHelper {
         let bare_word = word.trim_end_matches(' ');
         if word != shown {
             // While the `CO` in `changePswd CO alice -hpswd` is being corrected, the line has no user type, and `alice`
-            // is in the password's place. A word of the valid command is hidden only for as long as it is there.
+            // is in the password's place. A word of the valid command is hidden only while it is in that place.
             let was_public = self.public_line.borrow().split(' ').any(|public| public == bare_word);
             if !was_public {
                 self.has_seen_secret.store(true, Ordering::SeqCst);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use hsmd::provisioning::client_files::{
-    BundleError, OtherBundle, ReplacedFile, overwrite_bundle, write_bundle_and_report,
+    BundleError, OtherBundle, ReplacedFile, write_bundle_and_report, write_bundle_with_fewer_copies,
 };
 use hsmd::provisioning::clone::clone_cluster_with;
 use hsmd::provisioning::direct_clone::{self, NewClone};
@@ -67,7 +67,7 @@ pub(super) enum Command {
         /// Output directory
         #[arg(long)]
         out: PathBuf,
-        /// Replace another cluster's bundle without a warning, and keep only the files that lose a setting
+        /// Replace another cluster's bundle without a warning, and keep a .bak only of a file that loses a setting
         #[arg(long)]
         force: bool,
     },
@@ -133,7 +133,7 @@ pub(super) struct CloneArguments {
     /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
     #[arg(long, conflicts_with = "net", value_parser = parse_host)]
     host: Option<String>,
-    /// Port of the HSMs; with --host, the first port [default: 2225, or a free port if other addresses do not suffice]
+    /// Port of the HSMs; with --host, the first port [default: 2225, or 2325, 2425 and so on if that is taken]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
 }
@@ -216,7 +216,7 @@ fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> 
     let write = |other| write_bundle_and_report(dir, out, other, addresses, report_replaced);
     let written = match policy {
         OtherBundle::Keep => write(OtherBundle::Keep),
-        OtherBundle::Replace => overwrite_bundle(dir, out, addresses, report_replaced),
+        OtherBundle::Replace => write_bundle_with_fewer_copies(dir, out, addresses, report_replaced),
     };
     match written {
         Err(conflict @ BundleError::OtherCluster(_)) => {

@@ -118,7 +118,7 @@ pub fn write_bundle_and_report(
 /// # Errors
 ///
 /// Fails if the cluster cannot be read, or a file cannot be written.
-pub fn overwrite_bundle(
+pub fn write_bundle_with_fewer_copies(
     cluster: &Path,
     out: &Path,
     sockets: &[SocketAddr],

@@ -91,7 +91,8 @@ pub enum BackupDefect {
     #[error("the backup has the file {0:?}, which belongs in no backup")]
     UnexpectedFile(String),
     #[error(
-        "the HSM's {0} is not a valid certificate; an HSM from this backup starts only after you replace that file"
+        "the HSM's {0} is not a valid certificate, so a copy of that HSM starts only after you replace that file; \
+         its users and keys are intact"
     )]
     InvalidCertificateFile(&'static str),
 }
