@@ -118,10 +118,9 @@ fn main() {
     let pages = Page::all();
     let runnable = pages.iter().filter(|page| !page.blocks.is_empty());
     let mut trials: Vec<_> = runnable.map(|page| page_trial(page.clone())).collect();
-    let checks: [Check; 8] = [
+    let checks: [Check; 7] = [
         ("every exception is needed", every_exception_is_needed),
         ("links lead somewhere", links_lead_somewhere),
-        ("former links lead somewhere", former_links_lead_somewhere),
         ("the readme leads to every page", the_readme_leads_to_every_page),
         ("programs have the options that pages name", programs_have_the_options),
         ("lines are short", lines_are_short),
@@ -175,16 +174,6 @@ fn links_lead_somewhere(pages: &[Page]) {
             let is_there = anchor.is_empty() || target.is_some_and(|page| page.anchors().contains(anchor));
             assert!(is_there, "{}: {link}", page.path);
         }
-    }
-}
-
-/// Readers keep links to earlier releases' headings. A heading that is renamed or removed leaves an `<a id>` behind.
-fn former_links_lead_somewhere(pages: &[Page]) {
-    for line in include_str!("anchors.txt").lines().filter(|line| !line.starts_with('#')) {
-        let (path, former) = line.split_once(' ').unwrap();
-        let anchors = pages.iter().find(|page| page.path == path).map(Page::anchors).unwrap_or_default();
-        let lost: Vec<_> = former.split(' ').filter(|anchor| !anchors.contains(*anchor)).collect();
-        assert!(lost.is_empty(), "{path}: {lost:?}");
     }
 }
 

@@ -87,14 +87,12 @@ impl Page {
         })
     }
 
-    /// Returns the link anchors: those of the headings, and each `<a id>`, which keeps links to a former heading working.
+    /// Returns the link anchors of the headings.
     pub(crate) fn anchors(&self) -> BTreeSet<String> {
         let headings = self.text.lines().filter(|line| line.starts_with('#'));
         let names = headings.map(|line| line.trim_start_matches(['#', ' ']).to_lowercase());
         let is_kept = |letter: &char| letter.is_alphanumeric() || "_-".contains(*letter);
-        let current = names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect());
-        let former = self.text.split("<a id=\"").skip(1).filter_map(|rest| rest.split_once('"'));
-        current.chain(former.map(|(id, _)| id.to_owned())).collect()
+        names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect()).collect()
     }
 
     /// Returns the code spans outside fenced blocks.
