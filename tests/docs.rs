@@ -35,7 +35,7 @@ fn the_cmu_reference_is_current() {
             _ => page,
         }
     });
-    check_below("docs/commands.md", &format!("{table}\n## Commands\n{commands}"));
+    check_below("docs/reference/commands.md", &format!("{table}\n## Commands\n{commands}"));
 }
 
 /// Corrects a sentence of the help, which users' transcripts contain: a CO and a CU may have the same public key.
@@ -54,7 +54,7 @@ fn the_kmu_reference_is_current() {
         let today = cmu::successor_line(command.name);
         format!("{}\n\nExample: {}\n{demands}{today}", page.trim_end(), command.example)
     });
-    check_below("docs/key_mgmt_util.md", &commands);
+    check_below("docs/reference/key_mgmt_util.md", &commands);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn the_cli_reference_is_current() {
         index += &format!("| [{name}](#{}) | {about} |\n", name.replace(' ', "-"));
         sections += &format!("\n## {name}\n\n{about}.\n{}", options(&command));
     }
-    check_below("docs/cloudhsm-cli-reference.md", &(index + &sections));
+    check_below("docs/reference/cloudhsm-cli-reference.md", &(index + &sections));
 }
 
 /// Returns the runnable commands, with their full names.
@@ -127,12 +127,12 @@ fn the_table_of_restrictions_is_current() {
         let checker = if *checker == protocol::restriction::Checker::Client { "client" } else { "HSM" };
         table += &format!("| {operation} | {types} | {checker} | {remedy} | {evidence} |\n");
     }
-    check_below("docs/cluster-types.md", &table);
+    check_below("docs/reference/cluster-types.md", &table);
 }
 
 #[test]
 fn every_return_value_of_the_library_is_explained() {
-    let page = fs::read_to_string("docs/pkcs11-errors.md").unwrap();
+    let page = fs::read_to_string("docs/clients/pkcs11-errors.md").unwrap();
     let source = fs::read_to_string("crates/pkcs11/src/error.rs").unwrap();
     let words = source.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
     for code in words.filter(|word| word.starts_with("CKR_")) {
@@ -188,7 +188,7 @@ fn the_manual_names_every_environment_variable() {
     let found = String::from_utf8(found.stdout).unwrap();
     let names: Vec<&str> = found.lines().map(|name| name.trim_matches('"')).collect();
     assert!(names.contains(&"CLOUDHSM_KMU_BUILD"), "{names:?}");
-    let manual = fs::read_to_string("docs/configuration.md").unwrap();
+    let manual = fs::read_to_string("docs/reference/configuration.md").unwrap();
     for name in names.into_iter().filter(|name| !INTERNAL.contains(name)) {
         assert!(manual.contains(&format!("`{name}`")), "{name}");
     }

@@ -28,7 +28,7 @@ use crate::translate::proof::SCRATCH;
 ///
 /// Each command prints one JSON object on standard output; prompts go to standard error.
 #[derive(Parser)]
-#[command(name = "cloudhsm-cli", version, after_help = super::with_manual(AFTER_HELP, "cloudhsm-cli.md"), arg_required_else_help = true)]
+#[command(name = "cloudhsm-cli", version, after_help = super::with_manual(AFTER_HELP, "clients/cloudhsm-cli.md"), arg_required_else_help = true)]
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]).conflicts_with("config"))]
 #[command(mut_arg("allow_unreachable", |option| option.global(true).help(ALLOW_UNREACHABLE)))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]

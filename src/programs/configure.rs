@@ -28,7 +28,7 @@ use crate::generate::{Artifact, ManualSection, generate};
 /// cloudhsm_mgmt_util.cfg. Existing entries for members are preserved; new entries are copies of the first enabled one,
 /// with their own hostname, name and port.
 #[derive(Parser)]
-#[command(name = "configure", version, after_help = super::with_manual(EXAMPLES, "configuration.md"))]
+#[command(name = "configure", version, after_help = super::with_manual(EXAMPLES, "reference/configuration.md"))]
 #[command(group = ArgGroup::new("action").required(true).args(["ip", "members", "cmu", "cluster", "ssl", "template", "generate"]))]
 struct Arguments {
     /// Write the address of one HSM into both files, replacing all servers in cloudhsm_mgmt_util.cfg

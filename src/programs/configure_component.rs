@@ -236,7 +236,7 @@ fn command(tool: &Tool) -> Command {
     );
     let long_about = format!("{about}\n\n{PRESERVATION_NOTE}");
     let command = Arguments::command().name(tool.name).about(about).long_about(long_about);
-    let command = command.after_help(super::with_manual(&epilog(tool), "configuration.md"));
+    let command = command.after_help(super::with_manual(&epilog(tool), "reference/configuration.md"));
     let command = command.override_usage(format!("{0} <OPTIONS>\n       {0} <COMMAND>", tool.name));
     let command = command.mut_arg("config", |file| file.default_value(tool.component.config_path()));
     let irrelevant =

@@ -21,7 +21,7 @@ fn the_examples_pass_in_one_process_and_under_xdist() {
 #[test]
 fn the_example_of_the_manual_passes() {
     needs!("pytest");
-    let page = fs::read_to_string("docs/testing.md").unwrap();
+    let page = fs::read_to_string("docs/clients/testing.md").unwrap();
     let blocks = page.split("```python\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     let output = shell(&format!("cat >test_page.py <<'END'\n{}END\n{PYTEST}", blocks.collect::<String>()));
     assert!(output.stdout.contains("1 passed"), "{}", output.stdout);

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
 
-use page::Page;
+use page::{Page, files_in};
 use play::Sandbox;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
@@ -167,13 +167,11 @@ fn unpack(release: &str) -> TempDir {
 }
 
 fn pages(root: &Path) -> Vec<Page> {
-    let docs = fs::read_dir(root.join("docs")).unwrap();
-    let paths = docs.map(|entry| format!("docs/{}", entry.unwrap().file_name().display()));
     let read = |path: String| {
         let text = fs::read_to_string(root.join(&path)).unwrap();
         Page::parse(path, ADAPTATIONS.iter().fold(text, |text, (old, new)| text.replace(old, new)))
     };
-    paths.chain(["README.md".to_owned()]).map(read).collect()
+    files_in(root, "docs").into_iter().chain(["README.md".to_owned()]).map(read).collect()
 }
 
 /// Plays a few pages at a time, because they mostly wait.

@@ -105,8 +105,8 @@ type Output = (&'static str, fn(&str));
 
 /// Checks of a page's output beyond what the page shows.
 const OUTPUT_CHECKS: &[Output] = &[
-    ("docs/configuration.md", all_hsms_are_configured),
-    ("docs/deployment.md", both_hsms_are_up),
+    ("docs/reference/configuration.md", all_hsms_are_configured),
+    ("docs/hsms/deployment.md", both_hsms_are_up),
     ("docs/quorum.md", the_quorum_creates_a_user),
     ("docs/recovery.md", all_hashes_are_equal),
 ];
@@ -118,10 +118,11 @@ fn main() {
     let pages = Page::all();
     let runnable = pages.iter().filter(|page| !page.blocks.is_empty());
     let mut trials: Vec<_> = runnable.map(|page| page_trial(page.clone())).collect();
-    let checks: [Check; 7] = [
+    let checks: [Check; 8] = [
         ("every exception is needed", every_exception_is_needed),
         ("links lead somewhere", links_lead_somewhere),
-        ("the readme leads to every page", the_readme_leads_to_every_page),
+        ("the index leads to every page", the_index_leads_to_every_page),
+        ("pages that programs name exist", pages_that_programs_name_exist),
         ("programs have the options that pages name", programs_have_the_options),
         ("lines are short", lines_are_short),
         ("exit codes are those of the help", exit_codes_are_those_of_the_help),
@@ -177,11 +178,43 @@ fn links_lead_somewhere(pages: &[Page]) {
     }
 }
 
-fn the_readme_leads_to_every_page(pages: &[Page]) {
-    let links: BTreeSet<String> = pages[0].links().collect();
-    for page in &pages[1..] {
+fn the_index_leads_to_every_page(pages: &[Page]) {
+    const INDEX: &str = "docs/README.md";
+    assert!(pages[0].links().any(|link| link == INDEX), "README.md has no link to {INDEX}");
+
+    let index = pages.iter().find(|page| page.path == INDEX).unwrap();
+    let links: BTreeSet<String> = index.links().collect();
+    for page in pages[1..].iter().filter(|page| page.path != INDEX) {
         assert!(links.contains(&page.path), "{}", page.path);
     }
+}
+
+/// Checks the pages that help texts, messages and examples name. Rust comments are exempt, since they invent file names.
+fn pages_that_programs_name_exist(pages: &[Page]) {
+    let grep = ["-rhIF", "--exclude=*.md", ".md", "src", "crates", "examples"];
+    let found = String::from_utf8(clean_command("grep").args(grep).output().unwrap().stdout).unwrap();
+    let lines = found.lines().filter(|line| !line.trim_start().starts_with("//"));
+    let named: Vec<_> = lines.flat_map(|line| markdown_names(line).map(move |name| (line, name))).collect();
+    assert!(named.len() > 20, "{named:?}");
+
+    for (line, name) in named {
+        let exists = if line.contains("with_manual(") {
+            Path::new("docs").join(name).is_file()
+        } else if name.contains('/') {
+            Path::new(name).is_file()
+        } else {
+            // A message such as "see the manual's hsmd.md" names no directory.
+            pages.iter().any(|page| Path::new(&page.path).ends_with(name))
+        };
+        assert!(exists, "there is no page {name}: {line}");
+    }
+}
+
+/// Returns the names of Markdown files in a line, such as `docs/quorum.md` in "See docs/quorum.md."
+fn markdown_names(line: &str) -> impl Iterator<Item = &str> {
+    let words = line.split(|letter: char| !letter.is_alphanumeric() && !"/._-".contains(letter));
+    let names = words.map(|word| word.trim_end_matches('.'));
+    names.filter(|name| Path::new(name).extension().is_some_and(|extension| extension == "md"))
 }
 
 fn programs_have_the_options(pages: &[Page]) {
@@ -212,7 +245,7 @@ fn lines_are_short(pages: &[Page]) {
 fn exit_codes_are_those_of_the_help(pages: &[Page]) {
     for (program, count, paths) in [
         ("cloudhsm_mgmt_util", 6, &["docs/scripts.md"][..]),
-        ("key_mgmt_util", 4, &["docs/key_mgmt_util.md"]),
+        ("key_mgmt_util", 4, &["docs/reference/key_mgmt_util.md"]),
     ] {
         let help = String::from_utf8(play::program(program).arg("--help").output().unwrap().stdout);
         let help = help.unwrap();

@@ -8,6 +8,9 @@ use cloudhsm::transcript::markdown::code_blocks;
 
 use super::console;
 
+/// The page that may have `python` blocks, followed by its paths in the archives of tests/earlier.
+const PYTHON_PAGES: [&str; 3] = ["docs/clients/testing.md", "docs/testing.md", "docs/pytest.md"];
+
 /// A Markdown file.
 #[derive(Clone)]
 pub(crate) struct Page {
@@ -28,10 +31,8 @@ pub(crate) struct Block {
 impl Page {
     /// Reads all pages, starting with README.md.
     pub(crate) fn all() -> Vec<Self> {
-        let found = fs::read_dir("docs").unwrap().map(|entry| entry.unwrap().path().display().to_string());
-        let docs: BTreeSet<String> = found.collect();
         let first = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"].map(str::to_owned);
-        first.into_iter().chain(docs).map(Self::read).collect()
+        first.into_iter().chain(files_in(Path::new("."), "docs")).map(Self::read).collect()
     }
 
     fn read(path: String) -> Self {
@@ -57,7 +58,7 @@ impl Page {
                 (_, ("save", path)) => blocks.push(Block::with_input(&format!("cat > {path}"), &content)),
                 (_, ("file", path)) => blocks.push(Block::with_input(&format!("diff - {path}"), &content)),
                 // tests/applications/pytest.rs runs the Python.
-                ("python", _) if ["docs/testing.md", "docs/pytest.md"].contains(&page.path.as_str()) => {}
+                ("python", _) if PYTHON_PAGES.contains(&page.path.as_str()) => {}
                 // These would overwrite /opt/cloudhsm. tests/binaries/distribution/workflow.rs runs them in isolation.
                 ("bash", _) if page.path == "docs/scripts.md" => {}
                 ("rust" | "diagram", _) => {}
@@ -106,6 +107,20 @@ impl Block {
     fn with_input(command: &str, input: &str) -> Self {
         Self { script: format!("{command} << 'END_OF_FILE'\n{input}END_OF_FILE\n"), shown: None }
     }
+}
+
+/// Returns the files in a directory of `root` and in its subdirectories. The paths are relative to `root`.
+pub(crate) fn files_in(root: &Path, directory: &str) -> BTreeSet<String> {
+    let mut files = BTreeSet::new();
+    for entry in fs::read_dir(root.join(directory)).unwrap() {
+        let path = format!("{directory}/{}", entry.unwrap().file_name().display());
+        if root.join(&path).is_dir() {
+            files.extend(files_in(root, &path));
+        } else {
+            files.insert(path);
+        }
+    }
+    files
 }
 
 /// Returns a script that runs commands in a subshell, prints both their streams, and expects an exit code.

@@ -135,7 +135,7 @@ fn a_data_key_keeps_the_rules_for_wrapping() {
     assert!(decrypts(&mut sim, unwrapped), "no trusted key has unwrapped it");
 }
 
-/// This and the next two tests keep the limits that docs/security.md states.
+/// This and the next two tests keep the limits that docs/hsms/security.md states.
 #[test]
 fn a_data_key_that_was_trusted_once_never_decrypts_again() {
     let mut sim = Simulation::new();

@@ -49,7 +49,7 @@ fn deleting_a_user_also_ends_the_shares_that_an_hsm_has_lost() {
     assert_eq!(shares(&mut cluster), [false; 3]);
 }
 
-/// A limit that docs/guarantees.md states.
+/// A limit that docs/clients/guarantees.md states.
 #[test]
 fn a_new_user_with_the_name_of_a_lost_one_has_the_old_shares_until_replication() {
     let mut cluster = with_lost_user();

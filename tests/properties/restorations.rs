@@ -65,7 +65,7 @@ fn an_hsm_that_knows_the_earlier_command_needs_no_clock() {
     assert!(drill.exists);
 }
 
-/// A limit that docs/guarantees.md states. Each member records its own time of the deletion.
+/// A limit that docs/clients/guarantees.md states. Each member records its own time of the deletion.
 #[test]
 fn a_clock_that_is_ahead_undoes_a_restoration_but_not_its_repetition() {
     for (lead, is_kept) in [(500, true), (5000, false)] {

@@ -1,4 +1,4 @@
-//! Every sentence of `docs/guarantees.md` has its evidence in `guarantees.txt`.
+//! Every sentence of `docs/clients/guarantees.md` has its evidence in `guarantees.txt`.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use crate::{sources, transcripts};
 
 #[test]
 fn every_guarantee_names_its_tests() {
-    let statements = statements(&fs::read_to_string("docs/guarantees.md").unwrap());
+    let statements = statements(&fs::read_to_string("docs/clients/guarantees.md").unwrap());
     // The first paragraph describes the file.
     let entries: Vec<_> = include_str!("guarantees.txt").split("\n\n").skip(1).collect();
     let code = |directory| sources(directory).into_iter().map(|(_, text)| text).collect::<String>();

@@ -1,4 +1,4 @@
-//! The size limits of files that several programs read, in bytes. docs/configuration.md states them.
+//! The size limits of files that several programs read, in bytes. docs/reference/configuration.md states them.
 
 /// The limit on a file of commands, such as a script or a transcript (a saved session). This is about a hundred times
 /// the size of a long session.

@@ -28,7 +28,7 @@ use crate::translate::{Options, Translation};
 /// translated exactly is reported on standard error and marked with TODO, and the output script then exits before its
 /// first command.
 #[derive(Args)]
-#[command(after_help = crate::programs::with_manual(EXIT_CODES, "translate.md"))]
+#[command(after_help = crate::programs::with_manual(EXIT_CODES, "clients/translate.md"))]
 pub(super) struct TranslateArguments {
     /// The scripts, in the order in which they run
     #[arg(value_name = "SCRIPT", required = true)]

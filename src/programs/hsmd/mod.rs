@@ -54,7 +54,7 @@ const LOG_TARGET: &str = "hsmd";
 
 /// A software HSM for the CloudHSM tools and PKCS #11 applications
 #[derive(Parser)]
-#[command(name = "hsmd", version, after_help = super::with_manual(EXIT_CODES, "hsmd.md"), arg_required_else_help = true)]
+#[command(name = "hsmd", version, after_help = super::with_manual(EXIT_CODES, "hsms/hsmd.md"), arg_required_else_help = true)]
 #[command(override_usage = "hsmd [OPTIONS] <COMMAND>\n       hsmd --generate <KIND>")]
 struct Arguments {
     #[command(subcommand)]

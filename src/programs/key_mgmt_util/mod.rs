@@ -41,7 +41,7 @@ use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
 /// Reads commands from the terminal or, one per line, from standard input; `scriptfile` reads them from a file, and
 /// `singlecmd` runs one and exits. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
-#[command(name = "key_mgmt_util", version, after_help = super::with_manual(EXIT_CODES, "key_mgmt_util.md"), override_usage = USAGE)]
+#[command(name = "key_mgmt_util", version, after_help = super::with_manual(EXIT_CODES, "reference/key_mgmt_util.md"), override_usage = USAGE)]
 #[command(group = clap::ArgGroup::new("development").multiple(true).args(["dev", "dev_dir"]))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 #[command(mut_args = super::help::for_other_tools(&["allow_unreachable", "yes", "on_refusal"]))]

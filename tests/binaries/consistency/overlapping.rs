@@ -1,6 +1,7 @@
 //! Two consoles at once: a copy or a login waits for the other console's change, instead of undoing or splitting it.
 //!
-//! A copy can still undo a change that begins between its last extraction and its insertion, as docs/guarantees.md says.
+//! A copy can still undo a change that begins between its last extraction and its insertion, as
+//! docs/clients/guarantees.md says.
 
 use std::path::Path;
 use std::thread;

@@ -102,8 +102,8 @@ impl Runbook {
         format!("${{{name}}}")
     }
 
-    /// Names a password's variable as docs/translate.md describes: one for each password of a user, numbered from the
-    /// second on.
+    /// Names a password's variable as docs/clients/translate.md describes: one for each password of a user, numbered
+    /// from the second on.
     fn name_literal(&mut self, user: &str, password: &'static str) {
         let first = format!("CU_{}_PASSWORD", user.replace(['$', '(', ')'], "_").to_uppercase());
         let own: Vec<_> = self.literals.iter().filter(|(known, ..)| *known == first).collect();

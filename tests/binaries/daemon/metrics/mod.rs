@@ -114,7 +114,7 @@ fn only_metrics_and_health_are_served_and_only_for_reading() {
 fn the_documentation_names_every_metric() {
     let cluster = Cluster::new(1);
     let _daemon = with_metrics(&cluster);
-    let documentation = fs::read_to_string("docs/deployment.md").unwrap();
+    let documentation = fs::read_to_string("docs/hsms/deployment.md").unwrap();
     let page = page(&cluster);
     assert_eq!(page.names().len(), 22);
     for name in page.names() {
