@@ -36,7 +36,7 @@ use crate::shell::code;
 /// and authenticated as a member of the cluster. It then reports HSMs that disconnect or reconnect, until SIGTERM or
 /// SIGINT. No other program needs it: each connects to the HSMs directly.
 #[derive(Parser)]
-#[command(name = "cloudhsm_client", version, after_help = super::with_manual(EXIT_CODES, "scripts.md"))]
+#[command(name = "cloudhsm_client", version, after_help = super::with_manual(EXIT_CODES, "aws-scripts.md"))]
 struct Arguments {
     /// Configuration file: cloudhsm_client.cfg or cloudhsm_mgmt_util.cfg
     #[arg(default_value = "/opt/cloudhsm/etc/cloudhsm_client.cfg")]

@@ -11,6 +11,9 @@ use super::console;
 /// The page that may have `python` blocks, followed by its paths in the archives of tests/earlier.
 const PYTHON_PAGES: [&str; 3] = ["docs/clients/testing.md", "docs/testing.md", "docs/pytest.md"];
 
+/// The page that may have `bash` blocks, followed by its path in the archives of tests/earlier.
+const BASH_PAGES: [&str; 2] = ["docs/aws-scripts.md", "docs/scripts.md"];
+
 /// A Markdown file.
 #[derive(Clone)]
 pub(crate) struct Page {
@@ -60,7 +63,7 @@ impl Page {
                 // tests/applications/pytest.rs runs the Python.
                 ("python", _) if PYTHON_PAGES.contains(&page.path.as_str()) => {}
                 // These would overwrite /opt/cloudhsm. tests/binaries/distribution/workflow.rs runs them in isolation.
-                ("bash", _) if page.path == "docs/scripts.md" => {}
+                ("bash", _) if BASH_PAGES.contains(&page.path.as_str()) => {}
                 ("rust" | "diagram", _) => {}
                 ("console", (session, _)) => blocks.push(console::block(session, &content)),
                 _ => panic!("{}: a block of {info:?} that nothing checks:\n{content}", page.path),

@@ -1,5 +1,5 @@
 //! Runs the shell steps of the example CI workflows as a runner does after a cache hit, with a local Git address.
-//! Also runs the recipe of docs/scripts.md, which is one of them.
+//! Also runs the recipe of docs/aws-scripts.md, which is one of them.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -135,7 +135,7 @@ fn the_recipe_of_the_manual_runs_twice_in_a_container_with_or_without_service() 
 
 /// Returns the `bash` blocks of the manual as a reader copies them from its source.
 fn recipe() -> [String; 5] {
-    let page = fs::read_to_string("docs/scripts.md").unwrap();
+    let page = fs::read_to_string("docs/aws-scripts.md").unwrap();
     let blocks = page.split("```bash\n").skip(1).map(|rest| rest.split_once("```").unwrap().0.to_owned());
     blocks.collect::<Vec<_>>().try_into().unwrap()
 }

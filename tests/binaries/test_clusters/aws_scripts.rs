@@ -30,7 +30,7 @@ fn with_package(commands: &str, script: &str) -> Exited {
 fn the_example_runs_with_the_command_of_the_manual_on_a_read_only_installation() {
     needs!("unshare");
     let command = "/opt/cloudhsm/bin/hsmd exec --setup setup.txt -- ./script.sh";
-    assert!(fs::read_to_string("docs/scripts.md").unwrap().contains(command));
+    assert!(fs::read_to_string("docs/aws-scripts.md").unwrap().contains(command));
     let ran = with_package(
         &format!(r#"mount -o remount,ro /opt; cd "$SOURCE/examples/aws_script"; {command}"#),
         "",
