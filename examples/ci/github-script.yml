@@ -1,5 +1,6 @@
 # Runs script.sh, which was written for AWS's tools, on a cluster with the users and keys of setup.txt: copy this to
-# .github/workflows/script.yml. examples/old_script has such a pair of files, and docs/aws-scripts.md explains the steps.
+# .github/workflows/script.yml. examples/old_script has such a pair of files, and docs/aws-scripts.md explains the
+# steps.
 #
 # Set these under Settings > Secrets and variables > Actions > Variables:
 #   CLOUDHSM_GIT_URL  the Git address of cloudhsm_mgmt_util, such as that of your fork
