@@ -30,7 +30,9 @@ fn with_package(commands: &str, script: &str) -> Exited {
 fn the_example_runs_with_the_command_of_the_manual_on_a_read_only_installation() {
     needs!("unshare");
     let command = "/opt/cloudhsm/bin/hsmd exec --setup setup.txt -- ./script.sh";
-    assert!(fs::read_to_string("docs/aws-scripts.md").unwrap().contains(command));
+    for page in ["README.md", "docs/aws-scripts.md"] {
+        assert!(fs::read_to_string(page).unwrap().contains(command), "{page}");
+    }
     let ran = with_package(
         &format!(r#"mount -o remount,ro /opt; cd "$SOURCE/examples/aws_script"; {command}"#),
         "",
