@@ -189,7 +189,7 @@ fn the_index_leads_to_every_page(pages: &[Page]) {
     }
 }
 
-/// Checks the pages that help texts, messages and examples name. Rust comments are exempt, since they invent file names.
+/// Checks the pages that help texts, messages and examples name. Rust comments are exempt: they invent file names.
 fn pages_that_programs_name_exist(pages: &[Page]) {
     let grep = ["-rhIF", "--exclude=*.md", ".md", "src", "crates", "examples"];
     let found = String::from_utf8(clean_command("grep").args(grep).output().unwrap().stdout).unwrap();

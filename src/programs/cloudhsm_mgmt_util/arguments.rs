@@ -34,7 +34,9 @@ use crate::testbed::{Driver, SessionArguments};
 /// configuration. Diagnostics go to standard error; RUST_LOG=debug shows more.
 #[derive(Parser)]
 #[command(name = "cloudhsm_mgmt_util", version, after_help = with_manual(EXIT_CODES, "reference/commands.md"))]
-#[command(after_long_help = with_manual(&format!("{EXAMPLES}\n\n{ENVIRONMENT}\n\n{EXIT_CODES}"), "reference/commands.md"))]
+#[command(
+    after_long_help = with_manual(&format!("{EXAMPLES}\n\n{ENVIRONMENT}\n\n{EXIT_CODES}"), "reference/commands.md")
+)]
 #[command(mut_args = help::described("on_error", ON_ERROR))]
 #[command(mut_args = help::grouped(HEADINGS))]
 #[command(group = ArgGroup::new("cluster").required(true).multiple(true).args(["dev", "dev_dir"]))]
