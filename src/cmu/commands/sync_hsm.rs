@@ -389,8 +389,9 @@ impl SyncRun<'_, '_> {
     ) -> Result<(), Stop> {
         let mut are_all_compared = covers_all_servers;
         let mut text = String::new();
+        let has_source_failed = self.session.tally.latest_failure(self.source).is_some();
         // Unless the source has failed, it counts as successful, but has no data of its own for `--output json`.
-        if self.session.tally.latest_failure(self.source).is_none() {
+        if !has_source_failed {
             self.session.tally.record_data(self.source, Value::Null);
         }
         for result in results {
@@ -400,6 +401,8 @@ impl SyncRun<'_, '_> {
             match remaining {
                 Some(plan) if plan.is_fulfilled() => {}
                 Some(_) => self.session.tally.note_differences(),
+                // Without the source, no destination can be compared, and only the source is to blame.
+                None if has_source_failed => are_all_compared = false,
                 None => {
                     are_all_compared = false;
                     self.session.tally.unusable(result.destination, "could not be compared after the copies");
