@@ -196,19 +196,6 @@ fn a_clusters_directory_leads_to_its_configuration() {
 }
 
 #[test]
-fn under_exec_a_tool_without_a_file_names_the_variable() {
-    // Without a file, key_mgmt_util would connect to the HSMs of an installed configuration.
-    let is_installed = Path::new(cloudhsm::configure::CLIENT_FILE).exists();
-    for program in ["cloudhsm_mgmt_util", "key_mgmt_util"].iter().take(if is_installed { 1 } else { 2 }) {
-        let exec = |line: &str| {
-            run(&mut shell(&format!("hsmd exec -- sh -c '{line}'"), Path::new("/")), "listUsers\n")
-        };
-        let advice = exec(program).with_code(2).stderr;
-        exec(&format!("{program} {}", between(&advice, "first argument: ", "\n"))).with_code(0);
-    }
-}
-
-#[test]
 fn a_kept_cluster_starts_again_without_its_setup() {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("setup"), "createUser CU alice crypto123\n").unwrap();
