@@ -94,7 +94,7 @@ Examples:
   cloudhsm_mgmt_util check --strict runbooks
   cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
 
-docs/transcripts.md explains wildcards and reports, and docs/runbooks.md explains Markdown pages.";
+docs/transcripts.md and docs/runbooks.md are the guides, and docs/reference/check.md explains wildcards and reports.";
 
 const ON_ERROR: &str = "Stop or continue after a failed command; on a lasting cluster, continue turns off every stop, also \
     before a deletion [default: continue on a test cluster; stop on any other]";
