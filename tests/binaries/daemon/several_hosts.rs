@@ -145,3 +145,41 @@ fn a_member_is_detached_although_another_has_lost_the_clusters_name() {
 
     assert_eq!(node_ids(&cluster, "hsm1.removed"), [1]);
 }
+
+/// Returns a cluster of three whose directory with this name has the HSM of a clone, and that clone.
+fn with_hsm_of_clone(name: &str) -> (Cluster, Cluster) {
+    let cluster = Cluster::new(3);
+    let clone = cluster.cloned(3);
+    fs::remove_dir_all(cluster.path(name)).unwrap();
+    fs::rename(clone.path(name), cluster.path(name)).unwrap();
+    (cluster, clone)
+}
+
+#[test]
+fn the_majority_decides_if_the_clients_files_list_both_clusters() {
+    let (cluster, clone) = with_hsm_of_clone("hsm2");
+    cluster.write_servers(&[cluster.servers(), clone.servers()].concat());
+
+    let removed = remove(&cluster, "hsm2").with_code(0);
+
+    assert!(removed.stdout.contains(&cluster.address(2)), "{}", removed.stdout);
+}
+
+#[test]
+fn nothing_is_removed_if_the_clients_files_contradict_the_majority() {
+    let (cluster, clone) = with_hsm_of_clone("hsm1");
+    cluster.write_servers(&clone.servers());
+
+    remove(&cluster, "hsm1").with_code(1);
+
+    assert_eq!(node_ids(&cluster, "hsm0"), [0, 1, 2]);
+}
+
+#[test]
+fn a_new_member_is_not_copied_from_a_clones_hsm() {
+    let (cluster, _clone) = with_hsm_of_clone("hsm0");
+
+    run(&mut hsmd(&["cluster", "add-member", "--dir", utf8(&cluster.path(""))]), "").with_code(0);
+
+    assert_eq!(node_ids(&cluster, "hsm3"), [0, 1, 2, 3]);
+}

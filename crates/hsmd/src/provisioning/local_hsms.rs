@@ -8,12 +8,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use super::backup::read_hsm;
-use crate::storage::directory::{
-    CA, CONFIG, DirectoryError, numbered_directories, read_cluster_name, read_settings,
-};
+use crate::storage::directory::{DirectoryError, numbered_directories, read_settings};
 use crate::storage::removed::{MemberEntry, Removed};
 use crate::storage::settings::Settings;
-use files::config::Config;
 use protocol::device::Member;
 
 /// The HSM directories in a cluster's directory, except for those of removed members.
@@ -108,46 +105,6 @@ impl LocalHsms {
         let is_shared = self.0.iter().any(|other| other.name != hsm.name && other.node_id == hsm.node_id);
         if is_shared { None } else { hsm.node_id }
     }
-}
-
-/// Returns those of a cluster's `directories` that have an HSM of another cluster, such as a clone.
-///
-/// An HSM is foreign if it does not fit the clients' files in `cluster`, and has another cluster name than the HSMs
-/// that do. If no HSM fits those files, nothing tells which cluster is meant, and no HSM counts as foreign.
-pub(super) fn foreign_directories(
-    cluster: &Path,
-    directories: &[PathBuf],
-    removed: &Removed,
-) -> Vec<PathBuf> {
-    let is_removed = |directory: &Path| removed.0.iter().any(|entry| directory.ends_with(&entry.directory));
-    let current = directories.iter().filter(|directory| !is_removed(directory));
-    let (fitting, others): (Vec<&PathBuf>, Vec<&PathBuf>) =
-        current.partition(|hsm| fits_client_files(hsm, cluster));
-
-    let own_names: Vec<Vec<u8>> = fitting.iter().filter_map(|hsm| read_cluster_name(hsm).ok()).collect();
-    if own_names.is_empty() {
-        return Vec::new();
-    }
-    let has_other_name = |hsm: &&PathBuf| read_cluster_name(hsm).is_ok_and(|name| !own_names.contains(&name));
-    others.into_iter().filter(has_other_name).cloned().collect()
-}
-
-/// Returns whether an HSM has the CA of a cluster's clients, and a member that their configuration lists. A clone has
-/// the same CA but other addresses, and an unrelated cluster another CA. A file that cannot be read proves nothing.
-fn fits_client_files(hsm: &Path, cluster: &Path) -> bool {
-    let ca = |directory: &Path| files::read_regular(directory.join(CA), files::limit::CONFIG);
-    if let (Ok(own), Ok(of_clients)) = (ca(hsm), ca(cluster))
-        && own != of_clients
-    {
-        return false;
-    }
-
-    let (Ok(settings), Ok(config)) = (read_settings(hsm), Config::load(&cluster.join(CONFIG))) else {
-        return true;
-    };
-    let is_listed =
-        |member: &Member| config.entries().iter().any(|it| it.is_at(&member.hostname, member.port));
-    settings.members.iter().any(is_listed)
 }
 
 /// Returns the node ID of the member whose address is exactly the one on which the HSM with these settings listens.

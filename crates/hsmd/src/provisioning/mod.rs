@@ -18,6 +18,7 @@ pub mod client_files;
 pub mod clone;
 pub mod direct_clone;
 pub mod donor;
+mod foreign_hsms;
 pub mod init;
 pub mod initialize;
 mod local_hsms;

@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
+use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
-use super::local_hsms::{LocalHsms, foreign_directories};
+use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
@@ -112,7 +113,8 @@ pub enum RosterError {
 /// written.
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
     let roster = Roster::open(cluster)?;
-    let others = hsm_directories(cluster)?;
+    let mut others = hsm_directories(cluster)?;
+    others.retain(|directory| !roster.foreign.contains(directory));
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
     let read_donor = || match &new.donor {
         Some(donor) => Ok(donor::named(donor, first)?),
