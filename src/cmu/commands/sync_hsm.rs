@@ -401,11 +401,16 @@ impl SyncRun<'_, '_> {
             match remaining {
                 Some(plan) if plan.is_fulfilled() => {}
                 Some(_) => self.session.tally.note_differences(),
-                // Without the source, no destination can be compared, and only the source is to blame.
-                None if has_source_failed => are_all_compared = false,
                 None => {
                     are_all_compared = false;
-                    self.session.tally.unusable(result.destination, "could not be compared after the copies");
+                    // `record_data` below replaces the destination's failure, which the summary must still give.
+                    let tally = &mut self.session.tally;
+                    match tally.latest_failure(result.destination).map(ToString::to_string) {
+                        Some(failure) => tally.unusable(result.destination, &failure),
+                        // Without the source, no destination can be compared, and only the source is to blame.
+                        None if has_source_failed => {}
+                        None => tally.unusable(result.destination, "could not be compared after the copies"),
+                    }
                 }
             }
             text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));

@@ -113,6 +113,15 @@ fn sync_hsm_names_the_source_whenever_the_source_dies() {
 }
 
 #[test]
+fn sync_hsm_gives_the_cause_if_the_destination_dies_after_the_dry_run() {
+    let lines = "#! server 1 lacks CU bob\nserver 0\n#! server 1 dies after 4\nsyncHSM 1";
+    let ended = play(&["--yes"], lines);
+    assert!(ended.stdout.contains("Not compared afterwards"), "{}", ended.stdout);
+    assert!(ended.stderr.contains("syncHSM failed on server 1: "), "{}", ended.stderr);
+    assert!(!ended.stderr.contains("could not be compared"), "{}", ended.stderr);
+}
+
+#[test]
 fn json_output_leaves_a_certificate_error_on_standard_error() {
     let warning = "server 1(127.0.1.2) is in limited commands mode: Certificate ERROR";
     let lines = "#! server 1 has another key\n#! server 1 restarts\nlistUsers";
