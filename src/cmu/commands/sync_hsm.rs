@@ -407,7 +407,7 @@ impl SyncRun<'_, '_> {
                     let tally = &mut self.session.tally;
                     match tally.latest_failure(result.destination).map(ToString::to_string) {
                         Some(failure) => tally.unusable(result.destination, &failure),
-                        // Without the source, no destination can be compared, and only the source is to blame.
+                        // Without the source, no destination can be compared, so the summary names only the source.
                         None if has_source_failed => {}
                         None => tally.unusable(result.destination, "could not be compared after the copies"),
                     }
