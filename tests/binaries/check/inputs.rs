@@ -101,13 +101,12 @@ fn a_report_keeps_one_copy_of_any_other_file() {
 }
 
 #[test]
-fn a_file_that_cannot_be_copied_is_not_replaced() {
+fn a_file_that_cannot_be_copied_is_replaced_with_a_warning() {
     // The name leaves no room for the suffix of a copy.
     let name = "n".repeat(254);
     let home = Home::with(&[(&name, "Some text.\n"), ("script", "listUsers\n")]);
-    let ended = home.check(&format!("--dev 1 --update --junit {name} script")).with_code(2);
-    assert_has(&ended.stderr, "no copy can be made");
-    assert_eq!(home.read(&name), b"Some text.\n");
+    let ended = home.check(&format!("--dev 1 --update --junit {name} script")).with_code(0);
+    assert_has(&ended.stderr, "it is replaced, and no copy can be made");
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn replace_file(path: &Path, cases: &[Case], time: Duration) -> io::Result<()> {
     files::replace_report(path, &xml)
 }
 
-/// Keeps a copy of a file that is not empty, and warns the user. Fails if no copy can be made.
+/// Keeps a copy of a file that is not empty, and warns the user.
 fn keep_copy(path: &Path) -> io::Result<()> {
     if path.metadata()?.len() == 0 {
         return Ok(());
@@ -47,13 +47,13 @@ fn keep_copy(path: &Path) -> io::Result<()> {
     // A report may be written through any link, whereas `files::keep_copy` refuses a link that another user could have
     // placed. So pass the link's target.
     let file = if path.is_symlink() { path.canonicalize()? } else { path.to_owned() };
-    let no_copy =
-        || io::Error::other("not replaced, because it is not a JUnit report, and no copy can be made");
-    let copy = files::keep_copy(&file)?.ok_or_else(no_copy)?;
+    let outcome = match files::keep_copy(&file)? {
+        Some(copy) => format!("the previous file is kept as {}", copy.display()),
+        None => "it is replaced, and no copy can be made beside it".to_owned(),
+    };
     console::report(&format!(
-        "warning: {} is not a JUnit report, but --junit names it; the previous file is kept as {}",
-        file.display(),
-        copy.display()
+        "warning: {} is not a JUnit report, but --junit names it; {outcome}",
+        file.display()
     ));
     Ok(())
 }
