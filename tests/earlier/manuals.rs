@@ -52,8 +52,12 @@ const ADAPTATIONS: &[(&str, &str)] = &[
         "the lines below it are not compared\n",
         "the lines below it are not compared; write # before it and them\n",
     ),
-    // If the diff has no replacement for a line, the command's output now follows.
-    ("-            9\n     ...\nshare.md: ran 5", "-            9\n     ...\n…\nshare.md: ran 5"),
+    // If the diff has no replacement for a line, the command's output now follows. Its headings must be shown,
+    // because `…` does not stand for the output of another server.
+    (
+        "-            9\n     ...\nshare.md: ran 5",
+        "-            9\n     ...\n    Key Info on server 0([..]):\n…\n    Key Info on server 1([..]):\n…\nshare.md: ran 5",
+    ),
     // The translation of several sessions exited with 0 unless the last session failed.
     ("$CU_BOB_PASSWORD\")\nEND\n```", "$CU_BOB_PASSWORD\")\nEND\nexit \"$cli_status\"\n```"),
     // A busy machine may need more than two seconds for a login.
