@@ -3,8 +3,10 @@
 use std::fs;
 
 use hsmd::storage::directory::read_settings;
-use testutils::cluster::Cluster;
+use testutils::cluster::{Cluster, unused_net};
 use testutils::process::{Exited, hsmd, run, utf8};
+
+use crate::hints::followed_hints::shell;
 
 /// Returns the host that has `hsm2` and `hsm3`, after `hsm1` was removed on the other host, which is `../other`.
 fn second_host() -> Cluster {
@@ -129,8 +131,12 @@ fn the_clients_files_tell_a_member_from_a_clones_hsm_even_without_a_majority() {
 
         let removed = remove(&cluster, &format!("hsm{target}"));
 
-        // Without `hsm0`, no member of the cluster would remain on this host, so that removal may fail.
-        assert!(target == 0 || removed.stdout.contains(&cluster.address(target)), "{}", removed.stderr);
+        if target == 0 {
+            assert!(removed.stderr.contains("hsm0 is the last member"), "{}", removed.stdout);
+            assert_eq!(node_ids(&cluster, "hsm0"), [0, 1]);
+        } else {
+            assert!(removed.stdout.contains(&cluster.address(target)), "{}", removed.stderr);
+        }
         assert!(!removed.stdout.contains(&clone.address(target)), "{}", removed.stdout);
         assert_eq!(fs::read(cluster.path("hsm1/hsmd.json")).unwrap(), settings);
     }
@@ -179,7 +185,35 @@ fn nothing_is_removed_if_the_clients_files_contradict_the_majority() {
 fn a_new_member_is_not_copied_from_a_clones_hsm() {
     let (cluster, _clone) = with_hsm_of_clone("hsm0");
 
-    run(&mut hsmd(&["cluster", "add-member", "--dir", utf8(&cluster.path(""))]), "").with_code(0);
+    let added = run(&mut hsmd(&["cluster", "add-member", "--dir", utf8(&cluster.path(""))]), "").with_code(0);
 
+    assert!(added.stderr.contains("hsm0: this HSM belongs to another cluster"), "{}", added.stderr);
     assert_eq!(node_ids(&cluster, "hsm3"), [0, 1, 2, 3]);
+}
+
+#[test]
+fn a_further_clone_is_not_copied_from_a_clones_hsm() {
+    let (cluster, _clone) = with_hsm_of_clone("hsm0");
+    let (net, port) = unused_net();
+    let line = format!("hsmd cluster clone cluster --net {net}.0 --port {port} --dir west");
+
+    run(&mut shell(&line, &cluster.path("..")), "").with_code(0);
+
+    // A clone's node IDs follow those of the HSM that was copied. The foreign HSM has the members 3 to 5.
+    assert_eq!(node_ids(&cluster, "../west/hsm0"), [3, 4, 5]);
+}
+
+#[test]
+fn a_clones_hsm_is_foreign_even_at_the_addresses_of_the_source() {
+    let (cluster, _clone) = with_hsm_of_clone("hsm2");
+    let own = read_settings(&cluster.path("hsm0")).unwrap().members;
+    cluster.set(2, |settings| {
+        for (member, own) in settings["members"].as_array_mut().unwrap().iter_mut().zip(&own) {
+            member["hostname"] = own.hostname.as_str().into();
+        }
+    });
+
+    remove(&cluster, "hsm2").with_code(0);
+
+    assert_eq!(node_ids(&cluster, "hsm0"), [0, 1]);
 }

@@ -19,7 +19,8 @@ struct Affiliation<'a> {
     members: Vec<Member>,
 }
 
-/// Returns those of a cluster's `directories` that have a foreign HSM. An HSM with unreadable files is not foreign.
+/// Returns those of a cluster's `directories` that have a foreign HSM, and warns of each. An HSM with unreadable files
+/// is not foreign.
 pub(super) fn foreign_directories(
     cluster: &Path,
     directories: &[PathBuf],
@@ -39,7 +40,15 @@ pub(super) fn foreign_directories(
         |hsm: &&Affiliation<'_>| hsms.iter().all(|other| !hsm.is_foreign_to(other) || outweighs(hsm, other));
 
     let Some(own) = hsms.iter().find(is_own) else { return Vec::new() };
-    hsms.iter().filter(|hsm| own.is_foreign_to(hsm)).map(|hsm| hsm.directory.to_owned()).collect()
+    let foreign = hsms.iter().filter(|hsm| own.is_foreign_to(hsm));
+    let foreign: Vec<_> = foreign.map(|hsm| hsm.directory.to_owned()).collect();
+    for directory in &foreign {
+        tracing::warn!(
+            "{}: this HSM belongs to another cluster, so its files are not used",
+            directory.display()
+        );
+    }
+    foreign
 }
 
 impl<'a> Affiliation<'a> {
@@ -54,11 +63,9 @@ impl<'a> Affiliation<'a> {
     }
 
     /// Returns whether two HSMs belong to different clusters. A name alone may differ because its file is damaged. But a
-    /// clone also has other addresses, and an unrelated cluster another CA.
+    /// clone also has other node IDs or other addresses, and an unrelated cluster has another CA.
     fn is_foreign_to(&self, other: &Self) -> bool {
-        let is_shared = |member: &Member| {
-            other.members.iter().any(|it| it.hostname == member.hostname && it.port == member.port)
-        };
+        let is_shared = |member: &Member| other.members.contains(member);
         self.cluster_name != other.cluster_name
             && (self.ca != other.ca || !self.members.iter().any(is_shared))
     }

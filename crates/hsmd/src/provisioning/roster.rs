@@ -114,6 +114,7 @@ pub enum RosterError {
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
     let roster = Roster::open(cluster)?;
     let mut others = hsm_directories(cluster)?;
+    let members = others.len().saturating_add(1);
     others.retain(|directory| !roster.foreign.contains(directory));
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
     let read_donor = || match &new.donor {
@@ -135,7 +136,6 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     }
     edit_configs(cluster, &entry.member, Change::Add)?;
     reloaded?;
-    let members = others.len().saturating_add(1);
     Ok(MembershipChange { member: entry.member, directory: Some(directory), members, elsewhere: Vec::new() })
 }
 
@@ -280,10 +280,10 @@ impl Roster {
             let names: Vec<_> = self.entries.iter().map(|entry| entry.directory.as_str()).collect();
             return Err(RosterError::NoSuchMember(name.to_owned(), names.join(", ")));
         };
-        if self.entries.len() == 1 {
+        let directory = self.cluster.join(name);
+        if self.directories().all(|other| other == directory || self.foreign.contains(&other)) {
             return Err(RosterError::LastMember(name.to_owned()));
         }
-        let directory = self.cluster.join(name);
         if is_served(&directory).unwrap_or_default() {
             return Err(RosterError::Running(directory));
         }

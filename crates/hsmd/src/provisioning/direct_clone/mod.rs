@@ -12,8 +12,9 @@ use std::path::{Path, PathBuf};
 use super::backup::{Backup, BackupDefect};
 use super::clone::clone_cluster_with;
 use super::donor::{self, DonorError};
+use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Options};
-use crate::storage::directory::{DirectoryError, hsm_directories, read_settings};
+use crate::storage::directory::{DirectoryError, hsm_directories, read_removed, read_settings};
 use addresses::{SourceAddresses, choose_addresses};
 use protocol::device::Member;
 
@@ -67,7 +68,9 @@ pub enum CloneError {
 ///
 /// Fails if the source cannot be copied, an address is taken, or a file cannot be written.
 pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, CloneError> {
-    let hsms = hsm_directories(source)?;
+    let mut hsms = hsm_directories(source)?;
+    let foreign = foreign_directories(source, &hsms, &read_removed(source)?);
+    hsms.retain(|hsm| !foreign.contains(hsm));
     let backup = donor::any(&hsms).map_err(|error| match error {
         // The donor's own message advises `--member`, which only the commands for members have.
         DonorError::UsersDiffer(one, other) => CloneError::UsersDiffer(one, other),
