@@ -29,8 +29,8 @@ use crate::testbed::{FAULTS, TestbedError};
 pub(super) enum HsmdError {
     #[error("{0}\nIf the backup's key is elsewhere, name it with --key-file")]
     NoBackupKey(ReadError),
-    #[error("{path}: this backup cannot be restored: {1}", path = .0.display())]
-    Unrestorable(PathBuf, BackupDefect),
+    #[error("{path}: this backup {consequence}: {1}", path = .0.display(), consequence = .1.consequence())]
+    DefectiveBackup(PathBuf, BackupDefect),
     #[error("not zeroized: that is not {hsm_id}")]
     NotConfirmed { hsm_id: String },
     #[error("{}: does not start where the previous file ends; name all files, oldest first", .0.display())]

@@ -309,13 +309,13 @@ fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(),
     // Write even a backup that cannot be restored, because it may become the last copy of a damaged HSM.
     backup.write(out, &key_file)?;
     print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))?;
-    backup.verify().map_err(|defect| HsmdError::Unrestorable(out.to_owned(), defect))
+    backup.verify().map_err(|defect| HsmdError::DefectiveBackup(out.to_owned(), defect))
 }
 
 fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
     let backup = read_backup(file, key_file)?;
     // Reading accepts a backup with invalid certificates, so that its keys can still be restored.
-    backup.verify().map_err(|defect| HsmdError::Unrestorable(file.to_owned(), defect))?;
+    backup.verify().map_err(|defect| HsmdError::DefectiveBackup(file.to_owned(), defect))?;
 
     let (users, keys) = backup.hsm.counts();
     let hsm = &backup.hsm.identity().hsm_id;

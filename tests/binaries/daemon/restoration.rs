@@ -151,6 +151,7 @@ fn a_backup_with_an_invalid_certificate_is_reported_and_can_be_repaired() {
         for line in [BACK_UP, "check-backup backup"] {
             let log = beside(&cluster, line).with_code(1).stderr;
             assert!(log.contains(&format!("{name} is not a valid certificate")), "{log}");
+            assert!(log.contains("this backup needs a repair"), "{log}");
         }
 
         let restored = Cluster::clone_of(&cluster.path("../backup"), 1);

@@ -49,7 +49,7 @@ impl Core {
             let backup = result.map_err(ApiError::internal)?;
             backup.write(&path, &key_file(&path)).map_err(ApiError::internal)?;
             if let Err(defect) = backup.verify() {
-                tracing::error!(path = %path.display(), "this backup cannot be restored: {defect}");
+                tracing::error!(path = %path.display(), "this backup {}: {defect}", defect.consequence());
             }
             Ok(backup)
         });
@@ -108,7 +108,8 @@ impl Core {
         blocking(move || match contents.verify() {
             Ok(()) => Ok(backup_id),
             Err(defect) => Err(ApiError::Service(format!(
-                "Backup {backup_id} was taken, but cannot be restored: {defect}."
+                "Backup {backup_id} was taken, but {}: {defect}.",
+                defect.consequence()
             ))),
         })
         .await

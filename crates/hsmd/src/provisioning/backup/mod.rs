@@ -79,7 +79,7 @@ pub enum BackupError {
     Crypto(#[from] CryptoError),
 }
 
-/// The reason why a backup cannot be restored.
+/// The reason why a backup cannot be restored to an HSM that starts.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
@@ -95,6 +95,19 @@ pub enum BackupDefect {
          its users and keys are intact"
     )]
     InvalidCertificateFile(&'static str),
+}
+
+impl BackupDefect {
+    /// Returns what the defect means for the backup, as the end of a sentence that begins with "this backup".
+    #[must_use]
+    pub fn consequence(&self) -> &'static str {
+        match self {
+            Self::UndecryptableKeys | Self::InvalidKeyFile(_) | Self::UnexpectedFile(_) => {
+                "cannot be restored"
+            }
+            Self::InvalidCertificateFile(_) => "needs a repair",
+        }
+    }
 }
 
 /// The magic bytes of a backup. The digit is the format version.
