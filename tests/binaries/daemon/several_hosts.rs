@@ -100,7 +100,7 @@ fn a_directory_with_another_clusters_hsm_counts_as_unreadable_and_stays_unchange
         let removed = remove(&cluster, &format!("hsm{target}")).with_code(0);
 
         assert!(removed.stdout.contains(&cluster.address(target)), "{}", removed.stdout);
-        assert_eq!(removed.stderr, "");
+        assert!(removed.stderr.contains("hsm1: this HSM belongs to another cluster"), "{}", removed.stderr);
         assert_eq!(node_ids(&cluster, "hsm0"), left);
         assert_eq!(node_ids(&cluster, if target == 1 { "hsm1.removed" } else { "hsm1" }), [0, 1, 2, 3]);
     }
