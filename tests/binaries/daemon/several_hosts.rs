@@ -204,6 +204,17 @@ fn a_further_clone_is_not_copied_from_a_clones_hsm() {
 }
 
 #[test]
+fn a_further_clone_does_not_get_the_address_of_a_clones_hsm() {
+    let (cluster, _clone) = with_hsm_of_clone("hsm0");
+    let taken = read_settings(&cluster.path("hsm0")).unwrap().listen;
+    let line = format!("hsmd cluster clone cluster --host {} --port {} --dir west", taken.ip(), taken.port());
+
+    let log = run(&mut shell(&line, &cluster.path("..")), "").with_code(1).stderr;
+
+    assert!(log.contains(&format!("{taken} may lead to the source")), "{log}");
+}
+
+#[test]
 fn a_clones_hsm_is_foreign_even_at_the_addresses_of_the_source() {
     let (cluster, _clone) = with_hsm_of_clone("hsm2");
     let own = read_settings(&cluster.path("hsm0")).unwrap().members;

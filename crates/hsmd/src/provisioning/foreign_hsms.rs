@@ -44,7 +44,7 @@ pub(super) fn foreign_directories(
     let foreign: Vec<_> = foreign.map(|hsm| hsm.directory.to_owned()).collect();
     for directory in &foreign {
         tracing::warn!(
-            "{}: this HSM belongs to another cluster, so its files are not used",
+            "{}: this HSM belongs to another cluster, so it is neither copied nor edited",
             directory.display()
         );
     }

@@ -69,6 +69,8 @@ pub enum CloneError {
 /// Fails if the source cannot be copied, an address is taken, or a file cannot be written.
 pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, CloneError> {
     let mut hsms = hsm_directories(source)?;
+    // A foreign HSM is not copied, but the clone must keep away from its address, too.
+    let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen)).collect();
     let foreign = foreign_directories(source, &hsms, &read_removed(source)?);
     hsms.retain(|hsm| !foreign.contains(hsm));
     let backup = donor::any(&hsms).map_err(|error| match error {
@@ -87,8 +89,7 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
         return Err(InitError::Nodes(nodes).into());
     }
 
-    let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen));
-    let taken = SourceAddresses::new(members, listeners.collect());
+    let taken = SourceAddresses::new(members, listeners);
     let options = Options { host: new.host.clone(), ..Options::default() };
     let cluster = choose_addresses(&taken, new, nodes, &options)?;
 
