@@ -114,6 +114,7 @@ pub enum RosterError {
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
     let roster = Roster::open(cluster)?;
     let mut others = hsm_directories(cluster)?;
+    // The count includes the new member, and the members whose directories have a foreign HSM.
     let members = others.len().saturating_add(1);
     others.retain(|directory| !roster.foreign.contains(directory));
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;

@@ -79,7 +79,7 @@ pub enum BackupError {
     Crypto(#[from] CryptoError),
 }
 
-/// The reason why a backup cannot be restored to an HSM that starts.
+/// The reason why a backup cannot be restored, or why the restored HSM would not start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the error messages describe the variants")]

@@ -69,7 +69,7 @@ pub enum CloneError {
 /// Fails if the source cannot be copied, an address is taken, or a file cannot be written.
 pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, CloneError> {
     let mut hsms = hsm_directories(source)?;
-    // A foreign HSM is not copied, but the clone must keep away from its address, too.
+    // A foreign HSM is not copied, but the clone must still not get its address.
     let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen)).collect();
     let foreign = foreign_directories(source, &hsms, &read_removed(source)?);
     hsms.retain(|hsm| !foreign.contains(hsm));
