@@ -52,18 +52,9 @@ fn a_commands_error_is_a_json_object() {
 
 #[test]
 fn a_panic_is_a_json_object() {
-    let cluster = Cluster::new(1);
-    let daemon = cluster.run();
-    daemon.signal("-TERM");
-    daemon.end().with_code(0);
-    let store = cluster.path("hsm0/hsm.redb");
-    let mut bytes = fs::read(&store).unwrap();
-    bytes[4096..].fill(0xa5);
-    fs::write(&store, bytes).unwrap();
-    let dir = cluster.path("hsm0");
-    let plain = run(&mut hsmd(&["run", utf8(&dir)]), "").with_code(1).stderr;
-    assert!(plain.contains("panicked"), "nothing to see here any more: {plain}");
-    let failed = run(&mut hsmd(&["run", utf8(&dir), "--log-format", "json"]), "").with_code(1);
+    // tokio panics if it is to start without threads.
+    let mut command = hsmd(&["run", "unused", "--log-format", "json"]);
+    let failed = run(command.env("TOKIO_WORKER_THREADS", "0"), "").with_code(101);
     let lines = objects(&failed.stderr);
     assert!(lines.iter().any(|line| line["message"].as_str().unwrap().contains("panicked")), "{lines:?}");
 }

@@ -114,8 +114,10 @@ fn a_damaged_store_is_removed_without_the_text_of_a_panic() {
     bytes[4096..].fill(0xa5);
     fs::write(&store, bytes).unwrap();
 
-    let audit = run(&mut hsmd(&["audit", utf8(&cluster.path("hsm1"))]), "").with_code(1).stderr;
-    assert!(audit.contains("damaged") && !audit.contains("panicked"), "{audit}");
+    for line in ["audit hsm1", "run hsm1", "unlock hsm1 PRECO admin", "zeroize hsm1"] {
+        let log = run(hsmd(&[]).args(line.split(' ')).current_dir(cluster.path("")), "").with_code(1).stderr;
+        assert!(log.contains("damaged") && !log.contains("panicked"), "{line}: {log}");
+    }
     assert_eq!(remove(&cluster, "hsm1").with_code(0).stderr, "");
 }
 

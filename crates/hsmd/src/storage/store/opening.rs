@@ -9,7 +9,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
-use std::{io, panic, thread};
+use std::{io, thread};
 
 use redb::backends::FileBackend;
 use redb::{
@@ -19,7 +19,7 @@ use redb::{
 use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
-use super::quiet_panics::with_quiet_panics;
+use super::quiet_panics::catch_quietly;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
 use super::unsynced::Unsynced;
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
@@ -128,7 +128,7 @@ impl Store {
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
         lock(|| file.try_lock_shared())?;
-        with_quiet_panics(|| Self::verify(&builder(), file, path))
+        Self::verify(&builder(), file, path)
     }
 
     /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
@@ -151,7 +151,7 @@ impl Store {
         if file.metadata()?.len() == 0 {
             return Err(StoreError::Unreadable("the file is empty".to_owned()));
         }
-        let opened = panic::catch_unwind(panic::AssertUnwindSafe(|| {
+        let opened = catch_quietly(|| {
             let overlay = Overlay::over(file.try_clone()?)?;
             if prefer_newest_commit(&overlay)? {
                 // redb's header describes two commits. The one that is not marked as current looks newer, so the
@@ -163,9 +163,9 @@ impl Store {
             let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
             let is_intact = database.check_integrity().map_err(unreadable)?;
             if is_intact { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
-        }));
+        });
         // redb panics on corrupt pages. A damaged store must be reported, not crash all HSMs.
-        match opened.unwrap_or_else(|_| Err(damaged()))? {
+        match opened.unwrap_or_else(|| Err(damaged()))? {
             (store, hsm) if store.last > 0 => Ok((store, hsm)),
             _ => Err(StoreError::Empty),
         }

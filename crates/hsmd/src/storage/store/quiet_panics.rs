@@ -9,8 +9,8 @@ thread_local! {
     static IS_QUIET: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs `work`, which must catch its own panics, and prints none of them. Other threads' panics are still printed.
-pub(super) fn with_quiet_panics<T>(work: impl FnOnce() -> T) -> T {
+/// Runs `work`. If it panics, prints nothing, and returns `None`. Other threads' panics are still printed.
+pub(super) fn catch_quietly<T>(work: impl FnOnce() -> T) -> Option<T> {
     // A process has only one panic hook, so the hook is replaced once, by one that asks the panicking thread.
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -23,7 +23,7 @@ pub(super) fn with_quiet_panics<T>(work: impl FnOnce() -> T) -> T {
     });
 
     IS_QUIET.set(true);
-    let result = work();
+    let result = panic::catch_unwind(panic::AssertUnwindSafe(work)).ok();
     IS_QUIET.set(false);
     result
 }
