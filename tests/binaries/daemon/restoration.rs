@@ -5,7 +5,7 @@ use std::fs;
 use hsmd::provisioning::backup::Backup;
 use hsmd::storage::directory::read_settings;
 use testutils::cluster::Cluster;
-use testutils::process::{Exited, hsmd, run, utf8};
+use testutils::process::{Exited, Process, hsmd, run, utf8};
 
 use crate::consistency::replication::{singlecmd, start_two_hsms};
 
@@ -158,4 +158,13 @@ fn a_backup_with_an_invalid_certificate_is_reported_and_can_be_repaired() {
         fs::write(restored.path("hsm0").join(name), valid).unwrap();
         restored.run();
     }
+}
+
+#[test]
+fn input_that_is_no_backup_is_refused_before_its_end() {
+    let mut check = Process::start(&mut hsmd(&["check-backup", "/dev/stdin"]));
+
+    check.send("the beginning of a large file");
+
+    assert_eq!(check.wait().with_code(1).stderr, "hsmd: /dev/stdin: not a backup of this program\n");
 }

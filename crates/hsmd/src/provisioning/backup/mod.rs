@@ -7,7 +7,7 @@
 mod earlier;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use crate::storage::private_files::{WriteError, write_new};
 use crate::storage::settings::Settings;
 use crate::storage::store::{self, Store};
 use crate::storage::vault::{self, CryptoError, Family, MasterKey, Vault, random_key};
-use files::{ReadError, limit, os_error_text, unreadable};
+use files::{AccessError, ReadError, limit, os_error_text, unreadable};
 use hsm::Hsm;
 use wire::anchor::Anchor;
 use wire::{certificate, pem_file};
@@ -154,7 +154,7 @@ impl Backup {
             return Err(BackupError::NotInitialized(directory.to_owned()));
         }
         let settings = read_settings(directory)?;
-        let read = |name: &str| read(&directory.join(name), limit::CONFIG);
+        let read = |name: &str| read(&directory.join(name));
         let names = file_names(&settings);
         let files = names.into_iter().map(|name| Ok((name.to_owned(), read(name)?)));
         let files = files.collect::<Result<_, BackupError>>()?;
@@ -184,15 +184,15 @@ impl Backup {
     ///
     /// Fails if the file is not a backup, was altered, or cannot be restored.
     pub fn read(backup: &Path, key: &Path) -> Result<Self, BackupError> {
-        let file = read(backup, limit::STATE)?;
-        let secret = read(key, limit::CONFIG)?;
+        let file = read_if_backup(backup).map_err(unreadable(backup))?;
+        let file = file.ok_or_else(|| BackupError::NotABackup(backup.to_owned()))?;
+        let secret = read(key)?;
         let with_path = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
         let (magic, sealed) = file.split_first_chunk().ok_or_else(|| with_path(BackupError::NotABackup))?;
         let decode = match magic {
             MAGIC => Self::decode,
             earlier::MAGIC => earlier::decode,
-            _ if magic.starts_with(ANY_MAGIC) => return Err(with_path(BackupError::Newer)),
-            _ => return Err(with_path(BackupError::NotABackup)),
+            _ => return Err(with_path(BackupError::Newer)),
         };
         let undecryptable = || BackupError::Sealed { backup: backup.to_owned(), key: key.to_owned() };
         let secret = master_key(&secret).ok_or_else(|| BackupError::NotAKey(key.to_owned()))?;
@@ -283,7 +283,7 @@ impl Backup {
     /// Returns the HSM with its keys encrypted under the master key in another HSM's directory.
     pub(super) fn hsm_for(&self, directory: &Path) -> Result<Hsm, BackupError> {
         let path = directory.join(MASTER);
-        let master = master_key(&read(&path, limit::CONFIG)?).ok_or(DirectoryError::BadKey(path))?;
+        let master = master_key(&read(&path)?).ok_or(DirectoryError::BadKey(path))?;
         Ok(self.hsm_under(&master)?)
     }
 
@@ -342,12 +342,30 @@ fn read_or_create_key(path: &Path) -> Result<MasterKey, BackupError> {
             Err(error) => return Err(error.into()),
         }
     }
-    master_key(&read(path, limit::CONFIG)?).ok_or_else(|| BackupError::NotAKey(path.to_owned()))
+    master_key(&read(path)?).ok_or_else(|| BackupError::NotAKey(path.to_owned()))
 }
 
-/// Reads a file or a pipe: a backup may come straight from another program.
-fn read(path: &Path, limit: u64) -> Result<Zeroizing<Vec<u8>>, ReadError> {
-    files::read_or_pipe(path, limit).map(Zeroizing::new).map_err(unreadable(path))
+/// Reads a backup from a file or a pipe. If the first bytes are not those of a backup, returns `None` without reading
+/// the rest, which may be large.
+fn read_if_backup(path: &Path) -> Result<Option<Vec<u8>>, AccessError> {
+    let mut file = files::open_within(path, limit::STATE)?.take(limit::STATE.saturating_add(1));
+    let mut content = Vec::new();
+    file.by_ref().take(ANY_MAGIC.len() as u64).read_to_end(&mut content)?;
+    if content != ANY_MAGIC {
+        return Ok(None);
+    }
+
+    file.read_to_end(&mut content)?;
+    if content.len() as u64 > limit::STATE {
+        Err(AccessError::TooLarge(limit::STATE))
+    } else {
+        Ok(Some(content))
+    }
+}
+
+/// Reads a file or a pipe: a backup's key may come straight from another program.
+fn read(path: &Path) -> Result<Zeroizing<Vec<u8>>, ReadError> {
+    files::read_or_pipe(path, limit::CONFIG).map(Zeroizing::new).map_err(unreadable(path))
 }
 
 fn master_key(bytes: &[u8]) -> Option<MasterKey> {
