@@ -6,9 +6,10 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::path::Path;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
+
+pub(crate) use files::shell_argument;
 
 /// Returns whether a character must not reach a terminal.
 #[must_use]
@@ -63,15 +64,6 @@ pub fn escaped(json: &str) -> Cow<'_, str> {
         }
     }
     escaped.into()
-}
-
-/// Quotes a path for a shell command that a message suggests to the user, so that the path is one argument.
-pub(crate) fn shell_argument(path: impl AsRef<Path>) -> String {
-    let path = path.as_ref().to_string_lossy();
-    // The suggested program would take a path that begins with `-` for an option.
-    let path = if path.starts_with('-') { format!("./{path}").into() } else { path };
-    // Only a NUL cannot be quoted, and no path has one.
-    shlex::try_quote(&path).map_or_else(|_| path.to_string(), Cow::into_owned)
 }
 
 /// The word that an expect script commonly takes for a password prompt, and answers by sending its password.

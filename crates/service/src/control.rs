@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::account::Account;
 use super::model::names::{BackupId, ClusterId};
-use files::os_error_text;
+use files::{os_error_text, shell_argument};
 use hsmd::serving::socket::{self, Socket, encode};
 
 pub use crate::deprecated::NotBackedUp;
@@ -66,7 +66,7 @@ async fn handle(request: ControlRequest, account: &Account) -> Option<zeroize::Z
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum OnDemandBackupError {
-    #[error("{dir}: no service is running in this directory; start it with `hsmd service --dir {dir}`", dir = .0.display())]
+    #[error("{dir}: no service is running in this directory; start it with `hsmd service --dir {argument}`", dir = .0.display(), argument = shell_argument(.0))]
     NotRunning(PathBuf),
     #[error("{path}: the running service does not respond: {error}", path = .0.display(), error = os_error_text(.1))]
     Unanswered(PathBuf, io::Error),

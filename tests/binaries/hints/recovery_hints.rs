@@ -133,3 +133,15 @@ fn a_session_from_another_cluster_passes_in_the_advised_form() {
     let other_difference = own.replace("Users on server 1", "Users on server 7");
     assert!(!check("own.transcript", &other_difference).with_code(1).stderr.contains(HINT));
 }
+
+#[test]
+fn advised_commands_quote_a_directory_with_a_blank() {
+    let home = Cluster::new(1);
+    let log = beside(&home, "mv cluster/hsm0 'my work'; chmod g+r 'my work'; hsmd audit 'my work'")
+        .with_code(1)
+        .stderr;
+    beside(&home, &format!("{}; hsmd audit 'my work'", between(&log, "`", "`"))).with_code(0);
+
+    let log = beside(&home, "hsmd service backup --dir 'my work' cluster-2345672345a").with_code(1).stderr;
+    assert_eq!(between(&log, "`", "`"), "hsmd service --dir 'my work'");
+}

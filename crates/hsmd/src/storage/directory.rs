@@ -19,7 +19,7 @@ use super::removed::{REMOVED, Removed};
 use super::settings::Settings;
 use super::store::{Store, StoreError};
 use super::vault::{Family, Vault};
-use files::{self, ReadError, unreadable};
+use files::{self, ReadError, shell_argument, unreadable};
 use hsm::{Certificates, Hsm, OwnerCertificates};
 use protocol::certificate::Certificate;
 use wire::anchor::{Anchor, AnchorError};
@@ -86,7 +86,7 @@ pub enum DirectoryError {
     Cluster(PathBuf),
     #[error("{directory}: incomplete: {1} is missing; copy it back, or the whole directory{removal}", directory = .0.display(), removal = removal_advice(.0, .1))]
     HalfMade(PathBuf, String),
-    #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {path}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display())]
+    #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {argument}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display(), argument = shell_argument(.0))]
     Open(PathBuf, u32),
     /// `hsmd.json` is invalid. The message names the setting.
     #[error("{path}: {1}", path = .0.display())]
@@ -109,9 +109,7 @@ fn removal_advice(cluster: &Path, missing: &str) -> String {
         return String::new();
     }
 
-    let cluster = cluster.to_string_lossy();
-    // Quoting fails only for NUL, which no directory's name has.
-    let cluster = shlex::try_quote(&cluster).unwrap_or_default();
+    let cluster = shell_argument(cluster);
     format!("; if it is gone for good, run `hsmd cluster remove-member --dir {cluster} {missing}`")
 }
 
