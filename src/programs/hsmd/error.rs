@@ -22,6 +22,7 @@ use service::control::OnDemandBackupError;
 use service::run::ServiceError;
 
 use super::daemon::DaemonError;
+use super::script::ScriptDefect;
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
 
@@ -39,6 +40,8 @@ pub(super) enum HsmdError {
     NoProgram,
     #[error("{program}: {}", os_error_text(.cause))]
     Spawn { program: String, cause: io::Error },
+    #[error("{program}: {defect}")]
+    Script { program: String, defect: ScriptDefect },
 
     #[error("{words}: not a fault\n{FAULTS}")]
     UnknownFault { words: String },

@@ -8,6 +8,8 @@ use std::process::{self, Command};
 use std::sync::Arc;
 use std::{env, fs, io};
 
+use rustix::io::Errno;
+
 use super::error::HsmdError;
 use crate::console::report;
 use crate::dev::TypeArguments;
@@ -15,6 +17,7 @@ use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
+use super::script::Script;
 
 /// The setup script that is used without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
@@ -98,8 +101,7 @@ pub(super) fn exec(
         None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
     };
 
-    let exit_code =
-        supervisor.run(&mut child).map_err(|cause| HsmdError::Spawn { program: program.clone(), cause });
+    let exit_code = run_program(&mut supervisor, program, &mut child);
 
     // Warn about each key handle or user ID that a `#! next` directive has chosen, but that no new key or user has
     // taken.
@@ -116,6 +118,40 @@ pub(super) fn exec(
         0 => Ok(()),
         code => process::exit(code),
     }
+}
+
+/// Runs `command`, whose program has this name, and returns its exit code.
+fn run_program(supervisor: &mut Supervisor, program: &str, command: &mut Command) -> Result<i32, HsmdError> {
+    let mut result = supervisor.run(command);
+
+    if !matches!(result, Ok(0))
+        && let Some(script) = Script::find(program)
+    {
+        match (&result, script.defect()) {
+            (Err(_), Some(defect)) => return Err(HsmdError::Script { program: program.to_owned(), defect }),
+            // With `#!/usr/bin/env bash` and CRLF, `env` starts, and then finds no program `bash\r`.
+            (Ok(_), Some(defect)) => report(&format!("hsmd: warning: {program}: {defect}")),
+            // The system runs no text file without `#!`. Shells and `env` pass such a file to `sh`.
+            (Err(error), None) if Errno::from_io_error(error) == Some(Errno::NOEXEC) => {
+                result = supervisor.run(&mut through_shell(&script.path, command));
+            }
+            (_, None) => {}
+        }
+    }
+    result.map_err(|cause| HsmdError::Spawn { program: program.to_owned(), cause })
+}
+
+/// Returns a command in which `sh` runs a script, with the arguments and the environment of `original`.
+fn through_shell(script: &Path, original: &Command) -> Command {
+    let mut shell = Command::new("/bin/sh");
+    shell.arg("--").arg(script).args(original.get_args());
+    for (name, value) in original.get_envs() {
+        match value {
+            Some(value) => shell.env(name, value),
+            None => shell.env_remove(name),
+        };
+    }
+    shell
 }
 
 /// Warns of HSMs that listen outside the loopback.

@@ -9,6 +9,7 @@ mod exec;
 mod fault;
 mod next;
 mod rejections;
+mod script;
 mod service;
 
 use std::collections::BTreeSet;

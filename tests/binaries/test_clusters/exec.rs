@@ -7,6 +7,8 @@ use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{Process, hsmd, run, utf8, wait_until};
 
+use crate::hints::followed_hints::shell;
+
 /// Starts a shell script, and returns the cluster's directory once it runs.
 fn start(script: &str) -> (Process, String) {
     let script = script.replace("READY", r#"echo "$CLOUDHSM_CLUSTER_DIR""#);
@@ -116,4 +118,25 @@ fn the_hsms_add_nothing_to_the_output_unless_asked() {
     let exec = || hsmd(&["exec", "--", env!("CARGO_BIN_EXE_hsmd"), "fault", "server 1 is down"]);
     assert_eq!(run(&mut exec(), "").with_code(0).stderr, "");
     assert!(run(exec().env("RUST_LOG", "info"), "").with_code(0).stderr.contains(" INFO "));
+}
+
+#[test]
+fn a_script_runs_as_under_env_or_the_error_names_the_cause() {
+    let home = tempfile::tempdir().unwrap();
+    for (text, code, expected) in [
+        ("echo \"$1 $CLOUDHSM_PIN\" >&2; exit 7\n", 7, "one word app:password1"),
+        ("#! /no/such/shell -e\n", 1, "interpreter \"/no/such/shell\" does not exist"),
+        ("#!/bin/sh\r\ntrue\r\n", 1, "(CRLF)"),
+        ("#!/usr/bin/env sh\r\ntrue\r\n", 127, "(CRLF)"),
+        ("\u{feff}#!/bin/sh\ntrue\n", 1, "byte order mark"),
+        ("\0\0\ntrue\n", 1, "Exec format error"),
+    ] {
+        for program in ["./job", "job"] {
+            let line = format!(
+                "cat > job; chmod +x job; PATH=$PATH:$PWD hsmd exec --nodes 1 -- {program} 'one word'"
+            );
+            let log = run(&mut shell(&line, home.path()), text).with_code(code).stderr;
+            assert!(log.contains(expected), "{text:?}: {log}");
+        }
+    }
 }
