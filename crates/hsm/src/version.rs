@@ -215,6 +215,17 @@ impl Hsm {
         }
     }
 
+    /// Returns whether another member has a key, a change of a key or a deletion that this HSM has missed. A member
+    /// that is merely behind has none.
+    #[must_use]
+    pub fn lacks_key_changes_of(&self, other: &Self) -> bool {
+        other.versions().any(|(handle, theirs)| {
+            // If this HSM has no trace of a key that the other has deleted, it has missed nothing.
+            let own_state = self.state(handle).unwrap_or(KeyState::DELETED);
+            own_state != theirs.state && self.order(handle, theirs, None) != VersionOrder::Known
+        })
+    }
+
     /// Returns whether one HSM was made from the other by [`Clone::clone`], and the keys, certificates and users of
     /// neither have been modified since. This only compares pointers, so it takes constant time.
     #[must_use]

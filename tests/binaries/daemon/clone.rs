@@ -141,19 +141,48 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
     assert_eq!(members(&east, "west").len(), 2);
 }
 
+/// Runs a command of `key_mgmt_util` as alice, on one HSM of a populated cluster without replication.
+pub(super) fn change_keys_on(cluster: &Cluster, node: usize, command: &str) {
+    let config = cluster.console_with(&[&cluster.servers()[node]]).remove(1);
+    let login = format!("loginHSM -u CU -s alice -p {PASSWORD}");
+    beside(cluster, &format!("key_mgmt_util '{config}' singlecmd {login} {command}")).with_code(0);
+}
+
 #[test]
-fn keys_that_only_another_member_has_get_a_warning() {
-    let mut east = Cluster::populated(2);
-    let (net, port) = unused_net();
-    let clone = |name: &str| format!("hsmd cluster clone cluster --net {net}.0 --port {port} --dir {name}");
-    assert_eq!(beside(&east, &clone("whole")).with_code(0).stderr, "");
+fn a_change_of_keys_gets_a_warning_only_if_the_copied_member_has_missed_it() {
+    let login = format!("loginHSM CU alice {PASSWORD}");
+    for change in ["genSymKey -t 31 -s 32 -l late", "deleteKey -k 6", "shareKey 6 bob 0"] {
+        for node in [0, 1] {
+            let mut east = Cluster::populated(2);
+            east.apply(&[&login, "shareKey 6 bob 1"]);
+            if change.starts_with("shareKey") {
+                east.apply(&[&login, &format!("server {node}"), change]);
+            } else {
+                change_keys_on(&east, node, change);
+            }
+            east.stop(1);
 
-    east.stop(0);
-    let config = east.console_with(&[&east.servers()[1]]).remove(1);
-    let generate = format!("singlecmd loginHSM -u CU -s alice -p {PASSWORD} genSymKey -t 31 -s 32 -l late");
-    beside(&east, &format!("key_mgmt_util '{config}' {generate}")).with_code(0);
-    east.stop(1);
+            let log = beside(&east, "hsmd cluster clone cluster --dir west").with_code(0).stderr;
 
-    let log = beside(&east, &clone("west")).with_code(0).stderr;
-    assert!(log.contains("hsm1 has keys that the clone lacks"), "{log}");
+            assert_eq!(log.is_empty(), node == 0, "{change}: {log}");
+            assert_eq!(
+                log.contains("remove west, and clone cluster/hsm1 instead"),
+                node == 1,
+                "{change}: {log}"
+            );
+        }
+    }
+}
+
+#[test]
+fn no_member_is_advised_at_once_if_each_has_changes_of_its_own() {
+    let east = Cluster::populated(2);
+    change_keys_on(&east, 0, "genSymKey -t 31 -s 32 -l late");
+    change_keys_on(&east, 1, "genSymKey -t 31 -s 32 -l brief");
+    let log = beside(&east, "hsmd cluster clone cluster --dir west").with_code(0).stderr;
+    assert!(log.contains("once all members run"), "{log}");
+
+    // The copied member never had this key, so it has no need of the deletion.
+    change_keys_on(&east, 1, "deleteKey -k 131078");
+    assert_eq!(beside(&east, "hsmd cluster clone cluster --dir north").with_code(0).stderr, "");
 }

@@ -49,7 +49,7 @@ pub(super) fn any(members: &[PathBuf]) -> Result<Option<Backup>, DonorError> {
 
 /// Returns the members that may serve as the donor. Members that are not initialized are ignored. If any members are
 /// running, the stopped members are ignored too, because they may have missed changes.
-pub(super) fn candidates(members: &[PathBuf]) -> Vec<&PathBuf> {
+fn candidates(members: &[PathBuf]) -> Vec<&PathBuf> {
     // An HSM has a CSR only until it is initialized.
     let initialized = members.iter().filter(|member| !member.join(CSR).exists());
     let (running, stopped): (Vec<_>, Vec<_>) =

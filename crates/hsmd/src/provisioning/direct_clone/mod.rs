@@ -5,17 +5,18 @@
 
 mod addresses;
 
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-use super::backup::{Backup, BackupDefect};
+use super::backup::{BackupDefect, read_hsm};
 use super::clone::clone_cluster_with;
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Options};
 use crate::storage::directory::{DirectoryError, hsm_directories, read_removed, read_settings};
 use addresses::{SourceAddresses, choose_addresses};
+use files::shell_argument;
+use hsm::Hsm;
 use protocol::device::Member;
 
 /// Optional parameters of a clone.
@@ -94,20 +95,30 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let cluster = choose_addresses(&taken, new, nodes, &options)?;
 
     clone_cluster_with(dir, &cluster, &mut backup, new.first_node, &options)?;
-    warn_of_other_keys(&hsms, &backup);
+    warn_of_newer_keys(&hsms, &backup.hsm, dir);
     Ok(read_settings(&dir.join("hsm0"))?.members)
 }
 
-/// Warns of each member that has keys which the copied member lacks. The source's members will exchange such keys by
-/// replication, but the clone will never get them.
-fn warn_of_other_keys(hsms: &[PathBuf], copied: &Backup) {
-    let cloned: BTreeSet<_> = copied.hsm.token_key_handles().collect();
-    for other in donor::candidates(hsms).into_iter().skip(1) {
-        if Backup::of(other).is_ok_and(|it| it.hsm.token_key_handles().any(|key| !cloned.contains(&key))) {
+/// Warns of each member with changes of keys that the copied member has missed. The source's members will exchange such
+/// changes by replication, but the clone in `dir` will never get them.
+fn warn_of_newer_keys(hsms: &[PathBuf], copied: &Hsm, dir: &Path) {
+    for member in hsms {
+        if let Ok(other) = read_hsm(member)
+            && other.identity().hsm_id != copied.identity().hsm_id
+            && copied.lacks_key_changes_of(&other)
+        {
+            let argument = shell_argument(member);
+            // Cloning the other member must not lose changes in its turn.
+            let remedy = if other.lacks_key_changes_of(copied) || !other.has_accounts_of(copied) {
+                format!("clone {argument} once all members run and compareHSM finds no difference")
+            } else {
+                format!("clone {argument} instead")
+            };
             tracing::warn!(
-                "{} has keys that the clone lacks, because the copied HSM lacks them; start both clusters, and run \
-                 compareHSM",
-                other.display()
+                "{} has keys that the clone lacks, or has changed or deleted keys since the copied HSM saw them; remove \
+                 {}, and {remedy}",
+                member.display(),
+                shell_argument(dir)
             );
         }
     }
