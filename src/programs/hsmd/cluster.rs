@@ -12,6 +12,7 @@ use hsmd::provisioning::direct_clone::{self, NewClone};
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
+use hsmd::provisioning::restore;
 use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
@@ -124,7 +125,7 @@ pub(super) struct CloneArguments {
     /// Number of HSMs [default: as many as the source has]
     #[arg(long)]
     nodes: Option<u32>,
-    /// First node ID; IDs must be unique in a clone family [default: after the source cluster's]
+    /// First node ID; IDs must be unique in a clone family [default: the first free ones after the source cluster's]
     #[arg(long)]
     first_node: Option<u32>,
     /// Base address; the HSMs get the addresses that follow it [default: the first free net from 127.0.2.0]
@@ -152,7 +153,9 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir, &new, &mut backup, first_node, &options)?;
-                next::warn_of_shared_addresses(&dir, &backup.settings.members, options.host.as_deref());
+                if let Some(warning) = restore::collision_warning(&dir, &new, &backup, first_node, &options) {
+                    report(&format!("hsmd: warning: {warning}"));
+                }
                 return next::print_start_steps("Created", &dir, Users::OfBackup);
             }
 
@@ -194,7 +197,6 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
 fn clone(
     CloneArguments { source, dir, nodes, first_node, net, host, port }: CloneArguments,
 ) -> Result<(), HsmdError> {
-    let address_option = if host.is_some() { "--port" } else { "--net" };
     let mut new = NewClone::default();
     new.nodes = nodes;
     new.first_node = first_node;
@@ -204,7 +206,7 @@ fn clone(
 
     let members = direct_clone::create(&source, &dir, &new)?;
     next::print_start_steps("Created", &dir, Users::OfSource)?;
-    next::print_clone_steps(&source, &dir, &members, address_option)
+    next::print_clone_steps(&source, &dir, &members)
 }
 
 /// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with

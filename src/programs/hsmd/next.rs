@@ -10,7 +10,6 @@ use protocol::device::Member;
 
 use super::error::HsmdError;
 use super::print;
-use crate::console;
 use crate::dev::temporary_sockets;
 use crate::sanitize::shell_argument;
 
@@ -64,14 +63,8 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
     print(&steps)
 }
 
-/// Prints where a new clone's HSMs are, how to use them together with the source, and what a further clone needs.
-/// `address_option` is the option that gives such a clone other addresses.
-pub(super) fn print_clone_steps(
-    source: &Path,
-    clone: &Path,
-    members: &[Member],
-    address_option: &str,
-) -> Result<(), HsmdError> {
+/// Prints where a new clone's HSMs are, and how to use them together with the source.
+pub(super) fn print_clone_steps(source: &Path, clone: &Path, members: &[Member]) -> Result<(), HsmdError> {
     let describe =
         |member: &Member| format!("  node ID {} at {}:{}\n", member.node_id, member.hostname, member.port);
     let hsms: String = members.iter().map(describe).collect();
@@ -81,12 +74,10 @@ pub(super) fn print_clone_steps(
     } else {
         console_config_of(source).map_or_else(|| "SOURCE_CONFIG".to_owned(), shell_argument)
     };
-    let next_node = members.last().map_or(0, |last| last.node_id.saturating_add(1));
 
     print(&format!(
         "The clone's HSMs:\n{hsms}\
-         While both clusters run:  cloudhsm_mgmt_util {source_config} {}\n\
-         A further clone needs another --first-node, such as {next_node}, and another {address_option}.\n",
+         While both clusters run:  cloudhsm_mgmt_util {source_config} {}\n",
         shell_argument(clone.join(CONFIG))
     ))
 }
@@ -151,37 +142,4 @@ pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), HsmdError> {
         dir = dir.display(),
         csr = csr.display()
     ))
-}
-
-/// Warns if a cluster that was created from a backup, the clone, shares addresses with its source. Both clusters have
-/// the same certificate, so a client cannot tell them apart. This is not an error, because a restored cluster takes the
-/// addresses of the lost cluster.
-pub(super) fn warn_of_shared_addresses(clone: &Path, source: &[Member], host: Option<&str>) {
-    let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
-    let members = read_settings(&clone.join("hsm0")).map(|settings| settings.members).unwrap_or_default();
-    let shared: Vec<_> =
-        members.iter().map(address).filter(|own| source.iter().any(|other| address(other) == *own)).collect();
-    if !shared.is_empty() {
-        console::report(&format!(
-            "hsmd: warning: the source cluster also has {}; while it runs, {} reaches the source, not the clone. \
-             To run both, remove {}, and create the clone again with another address, such as `{}`",
-            shared.join(", "),
-            clone.join(CONFIG).display(),
-            shell_argument(clone),
-            other_address_option(source, host)
-        ));
-    }
-}
-
-/// Returns an option of `cluster init` that avoids the source's addresses, such as `--net 127.0.2.0`. `--net` conflicts
-/// with `--host`, so with a `host` the option is `--port`, well above the source's ports.
-fn other_address_option(source: &[Member], host: Option<&str>) -> String {
-    if host.is_some() {
-        let highest_port = source.iter().map(|member| member.port).max().unwrap_or_default();
-        return format!("--port {}", highest_port.saturating_add(100));
-    }
-
-    let is_free = |net: &String| !source.iter().any(|member| member.hostname.starts_with(net));
-    let net = (2..=u8::MAX).map(|octet| format!("127.0.{octet}.")).find(is_free);
-    format!("--net {}0", net.unwrap_or_default())
 }

@@ -334,7 +334,11 @@ fn dropping_a_clone_or_reusing_its_sources_address_is_reported() {
             utf8(&backup),
         ]);
         let warning = run(init.arg("--dir").arg(east.path(&net)), "").with_code(0).stderr;
-        assert_eq!(warning.contains("reaches the source") && warning.contains("--net"), warns, "{warning}");
+        assert_eq!(
+            warning.contains("the source cluster also has") && warning.contains("--net"),
+            warns,
+            "{warning}"
+        );
     }
     let west = Cluster::clone_of(&backup, 1);
     east.write_servers(&[east.servers(), west.servers()].concat());

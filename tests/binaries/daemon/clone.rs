@@ -11,12 +11,12 @@ use testutils::socket::listen;
 use crate::hints::followed_hints::{between, shell};
 
 /// Runs a line in the parent of the cluster's directory, whose name is `cluster`.
-fn beside(cluster: &Cluster, line: &str) -> Exited {
+pub(super) fn beside(cluster: &Cluster, line: &str) -> Exited {
     run(&mut shell(line, &cluster.path("..")), "")
 }
 
 /// Returns the HSMs of the cluster beside `home`, each as `NODE_ID HOST:PORT`.
-fn members(home: &Cluster, name: &str) -> Vec<String> {
+pub(super) fn members(home: &Cluster, name: &str) -> Vec<String> {
     let members = read_settings(&home.path(&format!("../{name}/hsm0"))).unwrap().members;
     members.iter().map(|member| format!("{} {}:{}", member.node_id, member.hostname, member.port)).collect()
 }
@@ -27,16 +27,12 @@ fn the_printed_commands_reach_a_running_source_and_its_clone() {
     let _east = east.run();
     east.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto123\ny\n")).with_code(0);
 
-    for (source, nodes, hsms) in [("cluster", "", 4), ("cluster/hsm1/", "--nodes 1", 3)] {
+    for (source, nodes, hsms, first_node) in [("cluster", "", 4, 2), ("cluster/hsm1/", "--nodes 1", 3, 4)] {
         let (net, port) = unused_net();
         let line =
             format!("hsmd cluster clone {source} {nodes} --net {net}.0 --port {port} --dir 'west {hsms}'");
         let printed = beside(&east, &line).with_code(0).stdout;
-        assert!(printed.contains(&format!("node ID 2 at {net}.1:{port}\n")), "{printed}");
-        assert!(
-            printed.contains(&format!("another --first-node, such as {hsms}, and another --net")),
-            "{printed}"
-        );
+        assert!(printed.contains(&format!("node ID {first_node} at {net}.1:{port}\n")), "{printed}");
 
         let start = format!("exec {}", between(&printed, "Next: ", "\n"));
         let west = Process::start(&mut shell(&start, &east.path("..")));

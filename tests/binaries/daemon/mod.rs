@@ -10,6 +10,7 @@ mod log;
 mod long_lived;
 pub(crate) mod metrics;
 mod notify;
+mod relatives;
 mod restoration;
 mod running;
 mod several_hosts;

@@ -20,6 +20,7 @@ use crate::storage::store::Store;
 use crate::storage::vault::{CryptoError, random_key};
 use hsm::audit::AuditRecord;
 use hsm::{Event, Hsm, Identity};
+use protocol::device::Member;
 use protocol::key::HANDLES_PER_NODE;
 
 /// The highest node ID that a cluster's first HSM may have. The node ID is the high part of a key handle, and the
@@ -88,8 +89,7 @@ fn create_clone(
     }
 
     let source_members = &backup.settings.members;
-    let next_free =
-        source_members.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default();
+    let next_free = next_node_id(source_members);
     let first_id = first_node.unwrap_or(next_free);
     if first_id > MAX_FIRST_NODE {
         return Err(InitError::FirstNode(first_id));
@@ -125,6 +125,11 @@ fn create_clone(
         }
         Ok(())
     })
+}
+
+/// Returns the node ID that follows those of all these members.
+pub(super) fn next_node_id(members: &[Member]) -> u32 {
+    members.iter().map(|member| member.node_id.saturating_add(1)).max().unwrap_or_default()
 }
 
 /// Issues the manufacturer's certificates for new HSMs that share the backup's cluster key.

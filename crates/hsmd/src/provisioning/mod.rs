@@ -4,7 +4,7 @@
 //! * [`init`] creates clusters, with the keys and certificates of [`pki`].
 //! * [`initialize`](mod@initialize) installs the certificate that the owner's CA issued from a CSR.
 //! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
-//!   [`direct_clone`] does both in one step.
+//!   [`direct_clone`] does both in one step, and [`restore`] adds the checks that a backup file needs.
 //! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
 //!   [`server_lists`] then updates the client configurations in that directory.
 //! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of a [`donor`], which
@@ -12,6 +12,7 @@
 //! * [`unlock`](mod@unlock) unlocks a user.
 //! * [`client_files`] writes the files that clients need.
 
+mod addresses;
 pub mod backup;
 mod client_ca;
 pub mod client_files;
@@ -24,8 +25,11 @@ pub mod initialize;
 mod local_hsms;
 pub mod member;
 pub mod pki;
+mod placement;
 pub mod rejoin;
+mod relatives;
 mod replaced_file;
+pub mod restore;
 pub mod roster;
 pub mod server_lists;
 pub mod unlock;

@@ -15,6 +15,7 @@ use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, Options, identity};
 use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
+use super::relatives::warn_of_taken_node_id;
 use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::socket::is_served;
@@ -122,7 +123,8 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
         Some(donor) => Ok(donor::named(donor, first)?),
         None => donor::any(&others)?.ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
     };
-    let (entry, listen) = roster.next_entry(new, &read_donor()?.settings)?;
+    let template = read_donor()?;
+    let (entry, listen) = roster.next_entry(new, &template.settings)?;
     let directory = cluster.join(&entry.directory);
     // Users are not replicated, so the new member must not miss a change of users. Once the HSMs list the new member,
     // clients change no user until that member runs. Therefore update the lists first, and only then read the donor
@@ -137,6 +139,7 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     }
     edit_configs(cluster, &entry.member, Change::Add)?;
     reloaded?;
+    warn_of_taken_node_id(cluster, &entry, &template);
     Ok(MembershipChange { member: entry.member, directory: Some(directory), members, elsewhere: Vec::new() })
 }
 

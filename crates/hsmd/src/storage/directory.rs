@@ -145,6 +145,17 @@ pub fn hsm_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     removed.directories().take(present_count.max(listed_count)).map(require_directory).collect()
 }
 
+/// Returns the HSM directories that exist at `path`: the path itself for an HSM, or each `hsmN` in it. Unlike
+/// [`hsm_directories`], this reads no file, so a damaged cluster is no obstacle. Any other path gives an empty list.
+#[must_use]
+pub fn present_hsm_directories(path: &Path) -> Vec<PathBuf> {
+    if path.join(SETTINGS).exists() {
+        vec![path.to_owned()]
+    } else {
+        numbered_directories(path).unwrap_or_default()
+    }
+}
+
 /// Returns the entries of a directory that are named `hsmN`, in numerical order.
 pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     let entries = fs::read_dir(path).map_err(|source| match source.kind() {

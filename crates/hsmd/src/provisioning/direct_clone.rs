@@ -1,23 +1,29 @@
 //! Clones a cluster straight from its directory, with a backup that exists only in memory.
 //!
 //! The clone runs beside its source. So, unlike a cluster that is restored from a backup file, it never gets one of the
-//! source's addresses.
-
-mod addresses;
+//! source's addresses. Its defaults also avoid its *relatives*: the other clusters of its clone family that lie beside
+//! the clone or beside the source.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use super::addresses::is_in_use;
 use super::backup::{BackupDefect, read_hsm};
 use super::clone::clone_cluster_with;
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
-use super::init::{InitError, MAX_NODES, Options};
-use crate::storage::directory::{DirectoryError, hsm_directories, read_removed, read_settings};
-use addresses::{SourceAddresses, choose_addresses};
+use super::init::{InitError, MAX_NODES, Names, NewCluster, Options};
+use super::pki::CaChoice;
+use super::placement::{Neighbours, sockets};
+use super::relatives::relatives;
+use crate::storage::directory::{
+    DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
+};
+use crate::storage::settings::HashCost;
 use files::shell_argument;
 use hsm::Hsm;
 use protocol::device::Member;
+use protocol::message::PORT;
 
 /// Optional parameters of a clone.
 #[derive(Clone, Debug, Default)]
@@ -25,10 +31,10 @@ use protocol::device::Member;
 pub struct NewClone {
     /// The number of HSMs. The default is that of the source.
     pub nodes: Option<u32>,
-    /// The node ID of the first HSM. The default follows the source's node IDs.
+    /// The node ID of the first HSM. By default, the HSMs get the first IDs after the source's that no relative has.
     pub first_node: Option<u32>,
     /// The address just below that of the first HSM. The default is the first of 127.0.2.0, 127.0.3.0 and so on that
-    /// the source does not use, and where nothing listens.
+    /// neither the source nor a relative uses, and where nothing listens.
     pub net: Option<Ipv4Addr>,
     /// A host name or address shared by all HSMs, which then have consecutive ports. It takes the place of `net`.
     pub host: Option<String>,
@@ -90,13 +96,66 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
         return Err(InitError::Nodes(nodes).into());
     }
 
-    let taken = SourceAddresses::new(members, listeners);
+    let neighbours = Neighbours::new(members, listeners, relatives(&backup, &[dir, &cluster_of(source)]));
     let options = Options { host: new.host.clone(), ..Options::default() };
-    let cluster = choose_addresses(&taken, new, nodes, &options)?;
+    let cluster = choose_addresses(&neighbours, new, nodes, &options)?;
+    let first_node = new.first_node.unwrap_or_else(|| neighbours.first_free_node(nodes));
 
-    clone_cluster_with(dir, &cluster, &mut backup, new.first_node, &options)?;
+    clone_cluster_with(dir, &cluster, &mut backup, Some(first_node), &options)?;
+    if let Some(warning) = neighbours.collision_warning(dir, &cluster, first_node, &options) {
+        tracing::warn!("{warning}");
+    }
     warn_of_newer_keys(&hsms, &backup.hsm, dir);
     Ok(read_settings(&dir.join("hsm0"))?.members)
+}
+
+/// Returns the resolved directory of the cluster that `source` is, or is a member of.
+fn cluster_of(source: &Path) -> PathBuf {
+    let mut directory = source.canonicalize().unwrap_or_else(|_| source.to_owned());
+    let name = directory.file_name().unwrap_or_default().to_string_lossy();
+    if member_number(&name).is_some() && directory.join(SETTINGS).exists() {
+        directory.pop();
+    }
+    directory
+}
+
+/// Returns the parameters of a clone of `nodes` HSMs. What `wanted` leaves open is chosen so that no address is taken.
+fn choose_addresses(
+    neighbours: &Neighbours,
+    wanted: &NewClone,
+    nodes: u32,
+    options: &Options,
+) -> Result<NewCluster, CloneError> {
+    let port = wanted.port.unwrap_or(PORT);
+    let net = wanted.net.unwrap_or_else(|| neighbours.free_net(port));
+    // A clone keeps the cost of password hashes and the CA of its source, so the last two values are not used.
+    let cluster = NewCluster {
+        nodes,
+        net,
+        port,
+        names: Names::Random,
+        password_hash: HashCost::default(),
+        vouching: CaChoice::MadeHere,
+    };
+
+    // If the user has named a net that is taken, another net is the remedy, and not another port. That does not hold if
+    // a neighbour has its port on every net.
+    let has_fixed_port =
+        wanted.port.is_some() || (wanted.net.is_some() && !neighbours.is_any_on_all_interfaces());
+    if !has_fixed_port && let Some(free) = neighbours.on_free_port(&cluster, wanted.net, options) {
+        return Ok(free);
+    }
+
+    // The address of a stopped relative is allowed, because the clone may be meant to replace that relative.
+    for socket in sockets(&cluster, options)? {
+        if neighbours.source.overlaps(socket) {
+            return Err(CloneError::AddressOfSource(socket));
+        }
+        if is_in_use(socket) {
+            return Err(CloneError::AddressInUse(socket));
+        }
+    }
+    Ok(cluster)
 }
 
 /// Warns of each member with changes of keys that the copied member has missed. The source's members will exchange such

@@ -1,0 +1,178 @@
+//! Keeps a new clone apart from its source and its [relatives](super::relatives). This module chooses free addresses
+//! and node IDs, and describes the collisions of a clone that has been given others.
+
+use std::iter;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::Path;
+
+use super::addresses::{Addresses, is_in_use};
+use super::clone::next_node_id;
+use super::init::{InitError, NewCluster, Options, members};
+use super::relatives::Relative;
+use crate::storage::directory::CONFIG;
+use files::shell_argument;
+use protocol::device::Member;
+use protocol::message::PORT;
+
+/// The third octet of the first net that a clone may get, 127.0.2.0. New clusters get 127.0.1.0.
+const FIRST_NET: u8 = 2;
+
+/// The distance between the ports that are tried. It leaves room for the later members of a cluster whose HSMs have
+/// consecutive ports.
+const PORT_STEP: usize = 100;
+
+/// The highest port that is tried.
+const LAST_PORT: u16 = 9999;
+
+/// The clusters whose addresses and node IDs a new clone should avoid.
+pub(super) struct Neighbours {
+    source_members: Vec<Member>,
+    pub(super) source: Addresses,
+    relatives: Vec<Relative>,
+}
+
+impl Neighbours {
+    /// `listeners` are the sockets of those `source_members` whose settings are known.
+    pub(super) fn new(
+        source_members: &[Member],
+        listeners: Vec<SocketAddr>,
+        relatives: Vec<Relative>,
+    ) -> Self {
+        Self {
+            source_members: source_members.to_vec(),
+            source: Addresses::new(source_members, listeners),
+            relatives,
+        }
+    }
+
+    /// Returns the first of `nodes` consecutive node IDs after the source's that no relative has.
+    pub(super) fn first_free_node(&self, nodes: u32) -> u32 {
+        let is_free =
+            |first: &u32| self.relatives.iter().all(|it| shared_nodes(it, *first, nodes).is_empty());
+        (next_node_id(&self.source_members)..u32::MAX).find(is_free).unwrap_or(u32::MAX)
+    }
+
+    /// Returns `cluster` on the first port at which its addresses are free, beginning with its own port. Without a
+    /// `net`, a free net is chosen too.
+    pub(super) fn on_free_port(
+        &self,
+        cluster: &NewCluster,
+        net: Option<Ipv4Addr>,
+        options: &Options,
+    ) -> Option<NewCluster> {
+        let ports = iter::once(cluster.port).chain((PORT..=LAST_PORT).step_by(PORT_STEP));
+        let on_port = |port| NewCluster { port, net: net.unwrap_or_else(|| self.free_net(port)), ..*cluster };
+        let is_taken = |socket| self.addresses().any(|it| it.overlaps(socket)) || is_in_use(socket);
+        ports.map(on_port).find(|it| sockets(it, options).is_ok_and(|all| !all.into_iter().any(is_taken)))
+    }
+
+    /// Returns the first net in which no neighbour has an address, and nothing listens on the port. If there is no such
+    /// net, returns 127.0.2.0.
+    pub(super) fn free_net(&self, port: u16) -> Ipv4Addr {
+        let is_taken =
+            |address| self.addresses().any(|it| it.has_address(address)) || is_in_use((address, port).into());
+        let is_free = |net: &u8| !(1..u8::MAX).any(|host| is_taken(Ipv4Addr::new(127, 0, *net, host)));
+        Ipv4Addr::new(127, 0, (FIRST_NET..=u8::MAX).find(is_free).unwrap_or(FIRST_NET), 0)
+    }
+
+    pub(super) fn is_any_on_all_interfaces(&self) -> bool {
+        self.addresses().any(Addresses::is_on_all_interfaces)
+    }
+
+    /// Returns a warning if the new clone in `dir` has an address or a node ID that is taken. The warning advises
+    /// options with free values.
+    pub(super) fn collision_warning(
+        &self,
+        dir: &Path,
+        cluster: &NewCluster,
+        first_node: u32,
+        options: &Options,
+    ) -> Option<String> {
+        let mut sentences = Vec::new();
+        let mut free_values = Vec::new();
+
+        let taken = self.taken_addresses(cluster, options).unwrap_or_default();
+        if !taken.is_empty() {
+            sentences.push(format!(
+                "{}; while another cluster runs there, {} reaches that cluster, not the clone",
+                taken.join("; "),
+                dir.join(CONFIG).display()
+            ));
+            free_values.push(self.free_address_options(cluster, options));
+        }
+
+        let taken = self.taken_nodes(first_node, cluster.nodes);
+        if !taken.is_empty() {
+            sentences.push(format!("{}; such HSMs give the same handle to different keys", taken.join("; ")));
+            free_values.push(format!("--first-node {}", self.first_free_node(cluster.nodes)));
+        }
+
+        if sentences.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "{}. To keep the clusters apart, remove {}, and create the clone again with `{}`",
+            sentences.join(". In addition, "),
+            shell_argument(dir),
+            free_values.join(" ")
+        ))
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = &Addresses> {
+        iter::once(&self.source).chain(self.relatives.iter().map(|relative| &relative.addresses))
+    }
+
+    /// Says who else has the addresses of a cluster, in clauses such as `dr also has 127.0.2.1:2225`.
+    fn taken_addresses(&self, cluster: &NewCluster, options: &Options) -> Result<Vec<String>, InitError> {
+        let address = |member: &Member| format!("{}:{}", member.hostname, member.port);
+        let mut clauses: Vec<(String, Vec<String>)> = Vec::new();
+        for member in members(cluster, options)? {
+            let socket = options.listen_address(&member)?;
+            let holder = if self.source_members.iter().any(|other| address(other) == address(&member)) {
+                "the source cluster".to_owned()
+            } else if let Some(relative) = self.relatives.iter().find(|it| it.addresses.overlaps(socket)) {
+                relative.directory.display().to_string()
+            } else if is_in_use(socket) {
+                "a running program".to_owned()
+            } else {
+                continue;
+            };
+            match clauses.last_mut() {
+                Some((last, addresses)) if *last == holder => addresses.push(address(&member)),
+                Some(_) | None => clauses.push((holder, vec![address(&member)])),
+            }
+        }
+        Ok(clauses.iter().map(|(holder, all)| format!("{holder} also has {}", all.join(", "))).collect())
+    }
+
+    /// Says who else has `count` node IDs from `first` on, in clauses such as `dr also has node ID 2`.
+    fn taken_nodes(&self, first: u32, count: u32) -> Vec<String> {
+        let clause = |relative: &Relative| match shared_nodes(relative, first, count).as_slice() {
+            [] => None,
+            [id] => Some(format!("{} also has node ID {id}", relative.directory.display())),
+            ids => Some(format!("{} also has node IDs {}", relative.directory.display(), ids.join(", "))),
+        };
+        self.relatives.iter().filter_map(clause).collect()
+    }
+
+    /// Returns the options of `hsmd cluster` that move a cluster to free addresses, such as `--net 127.0.3.0`.
+    fn free_address_options(&self, cluster: &NewCluster, options: &Options) -> String {
+        match self.on_free_port(cluster, None, options) {
+            // `--net` conflicts with `--host`.
+            Some(free) if options.host.is_some() => format!("--port {}", free.port),
+            Some(free) if free.port == cluster.port => format!("--net {}", free.net),
+            Some(free) => format!("--net {} --port {}", free.net, free.port),
+            None => "--port PORT".to_owned(),
+        }
+    }
+}
+
+/// Returns the sockets on which the HSMs of a new cluster will listen.
+pub(super) fn sockets(cluster: &NewCluster, options: &Options) -> Result<Vec<SocketAddr>, InitError> {
+    members(cluster, options)?.iter().map(|member| options.listen_address(member)).collect()
+}
+
+/// Returns, as text, those of `count` node IDs from `first` on that a relative has.
+fn shared_nodes(relative: &Relative, first: u32, count: u32) -> Vec<String> {
+    relative.node_ids.range(first..first.saturating_add(count)).map(u32::to_string).collect()
+}

@@ -1,0 +1,91 @@
+//! Finds the *relatives* of a cluster: the directories near it that have a cluster of the same clone family.
+//!
+//! Relatives have the same certificate, and often the same passwords. If two of them share an address, the clients of
+//! one use the other without an error. If they share a node ID, they give the same handle to different keys.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use zeroize::Zeroizing;
+
+use super::addresses::Addresses;
+use super::backup::Backup;
+use crate::storage::directory::{FAMILY, present_hsm_directories, read_removed, read_settings};
+use crate::storage::private_files::parent;
+use crate::storage::removed::MemberEntry;
+
+/// A cluster of the same clone family, which may be running or stopped.
+pub(super) struct Relative {
+    pub(super) directory: PathBuf,
+    pub(super) addresses: Addresses,
+    /// The node IDs of the current members, and of the removed members, whose keys may still exist.
+    pub(super) node_ids: BTreeSet<u32>,
+}
+
+/// Returns the clusters of a backup's family that lie beside any of `clusters`, except for those clusters themselves.
+/// Whatever cannot be read is skipped, because most directories there have nothing to do with HSMs.
+pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
+    let Some(family_key) = backup.files.get(FAMILY) else { return Vec::new() };
+    let mut seen: BTreeSet<_> = clusters.iter().filter_map(|cluster| cluster.canonicalize().ok()).collect();
+
+    let mut relatives = Vec::new();
+    for cluster in clusters {
+        for entry in fs::read_dir(parent(cluster)).into_iter().flatten().flatten() {
+            if let Some(relative) = Relative::read(cluster.with_file_name(entry.file_name()), family_key)
+                && let Ok(resolved) = relative.directory.canonicalize()
+                && seen.insert(resolved)
+            {
+                relatives.push(relative);
+            }
+        }
+    }
+    relatives.sort_by(|one, other| one.directory.cmp(&other.directory));
+    relatives
+}
+
+/// Warns if a relative has the node ID of a cluster's new member. `backup` is that of any member.
+pub(super) fn warn_of_taken_node_id(cluster: &Path, new: &MemberEntry, backup: &Backup) {
+    let Ok(cluster) = cluster.canonicalize() else { return };
+    let relatives = relatives(backup, &[&cluster]);
+    if let Some(holder) = relatives.iter().find(|relative| relative.node_ids.contains(&new.member.node_id)) {
+        tracing::warn!(
+            "{} also has node ID {}; such HSMs give the same handle to different keys. To avoid that, remove the \
+             member {}, and add one with `--node-id {}`",
+            holder.directory.display(),
+            new.member.node_id,
+            new.directory,
+            node_id_after(&relatives)
+        );
+    }
+}
+
+/// Returns the node ID that follows those of all these relatives.
+pub(super) fn node_id_after(relatives: &[Relative]) -> u32 {
+    let highest = relatives.iter().filter_map(|relative| relative.node_ids.last()).max();
+    highest.map_or(0, |id| id.saturating_add(1))
+}
+
+impl Relative {
+    fn read(directory: PathBuf, family_key: &[u8]) -> Option<Self> {
+        let mut members = Vec::new();
+        let mut listeners = Vec::new();
+        for hsm in present_hsm_directories(&directory) {
+            let key = files::read_regular(hsm.join(FAMILY), files::limit::CONFIG).map(Zeroizing::new);
+            if key.is_ok_and(|key| key.as_slice() == family_key)
+                && let Ok(settings) = read_settings(&hsm)
+            {
+                members.extend(settings.members);
+                listeners.push(settings.listen);
+            }
+        }
+        if listeners.is_empty() {
+            return None;
+        }
+
+        let removed = read_removed(&directory).unwrap_or_default();
+        let former = removed.0.iter().map(|entry| &entry.member);
+        let node_ids = members.iter().chain(former).map(|member| member.node_id).collect();
+        Some(Self { directory, addresses: Addresses::new(&members, listeners), node_ids })
+    }
+}
