@@ -51,8 +51,8 @@ pub(crate) use script::{MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage};
-pub(crate) use terminal::is_job_of_a_shell;
 pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
+pub(crate) use terminal::{is_job_of_a_shell, make_safe_for_expect};
 pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;

@@ -14,6 +14,7 @@
 
 mod directive;
 mod error;
+mod expected_cluster;
 mod faults;
 mod file;
 mod help;
@@ -45,6 +46,7 @@ use hsmd::provisioning::backup::Backup;
 
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
+pub(crate) use expected_cluster::ExpectedCluster;
 pub(crate) use faults::Unused;
 pub(crate) use file::{ShownFile, is_encoded};
 #[cfg(feature = "service")]

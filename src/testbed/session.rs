@@ -14,7 +14,7 @@ use std::sync::atomic::AtomicU64;
 
 use tokio::runtime::Builder;
 
-use super::{SessionArguments, SessionOptions, Testbed, TestbedError};
+use super::{ExpectedCluster, SessionArguments, SessionOptions, Testbed, TestbedError};
 use crate::console::{self, Console, ScriptDirectory};
 use crate::outcome::Outcome;
 use crate::shell::{self, Shell, Tool, Unreachable};
@@ -47,6 +47,8 @@ pub(crate) struct Environment {
     pub(crate) directives: Arc<AtomicU64>,
     /// Whether the console's configuration sets `e2e_encryption.enable`, which the startup banner reports as ignored.
     pub(crate) sets_e2e: bool,
+    /// The clusters in whose directories the configuration files lie.
+    pub(crate) expected_clusters: Vec<ExpectedCluster>,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty unless the HSMs come from that file.
     pub(crate) clusters: Vec<(Option<String>, Settings)>,
     /// The IDs of those `clusters` for which the file has the port 2223, as for AWS's client. Our client connects to
@@ -158,7 +160,7 @@ impl Testbed {
         options: SessionOptions,
         pin: PinUse,
     ) -> bool {
-        session.start_up(self.environment.sets_e2e, options.unreachable, pin)
+        session.start_up(&self.environment, options.unreachable, pin)
     }
 
     /// Returns the options of the next session. `#! options` takes precedence over the command line, and the command
@@ -216,7 +218,7 @@ impl Sites {
         work: impl FnOnce(Option<&mut dyn Shell>) -> T,
     ) -> Result<T, TestbedError> {
         let mut session = self.open(target, console, options)?;
-        let has_started = session.start_up(self.environment.sets_e2e, options.unreachable, pin);
+        let has_started = session.start_up(&self.environment, options.unreachable, pin);
         Ok(work(has_started.then(|| session.shell())))
     }
 
@@ -314,15 +316,21 @@ impl ToolSession<'_> {
         }
     }
 
-    fn start_up(&mut self, sets_e2e: bool, unreachable: Unreachable, pin: PinUse) -> bool {
-        match self {
-            Self::Console(session) => shell::start_up(session, sets_e2e, unreachable),
-            Self::Keys(session) => kmu::start_up(session),
+    fn start_up(&mut self, environment: &Environment, unreachable: Unreachable, pin: PinUse) -> bool {
+        let (has_started, tool, cluster) = match self {
+            Self::Console(session) => {
+                (shell::start_up(session, environment.sets_e2e, unreachable), Tool::Console, &session.cluster)
+            }
+            Self::Keys(session) => (kmu::start_up(session), Tool::Keys, &session.cluster),
             Self::Cli(session) => {
                 use_pin(session, pin);
-                true
+                return true;
             }
+        };
+        for expected in &environment.expected_clusters {
+            expected.warn_of_other_cluster(tool, cluster);
         }
+        has_started
     }
 }
 

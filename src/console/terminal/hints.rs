@@ -45,7 +45,7 @@ pub(super) fn lines(advice: &str) -> impl Iterator<Item = String> {
 ///
 /// Many scripts take any `>` for the prompt, so `<user-name>` becomes `USER-NAME`. Each of the [`TRIGGER_WORDS`] is
 /// split by a backslash, so `error` becomes `er\ror`. Control characters are dropped.
-pub(super) fn make_safe_for_expect(line: &str) -> String {
+pub(crate) fn make_safe_for_expect(line: &str) -> String {
     let mut is_in_placeholder = false;
     let mut converted = String::new();
     for character in line.chars() {

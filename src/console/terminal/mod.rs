@@ -35,6 +35,7 @@ mod typing;
 
 pub(crate) use detector::is_job_of_a_shell;
 pub use directives::DirectiveSupport;
+pub(crate) use hints::make_safe_for_expect;
 pub use history::history_file;
 pub use mode::TerminalMode;
 
@@ -351,7 +352,7 @@ impl Console for Terminal {
         self.show_status(String::new());
         match self.reader {
             Audience::Unknown => {
-                message.lines().for_each(|line| super::report(&hints::make_safe_for_expect(line)));
+                message.lines().for_each(|line| super::report(&make_safe_for_expect(line)));
             }
             Audience::Person if io::stderr().is_terminal() => {
                 super::report(self.for_person(message).trim_end());

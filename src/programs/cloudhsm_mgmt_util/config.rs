@@ -13,7 +13,7 @@ use crate::configure::{advice, bypass_warning};
 use crate::console;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
-use crate::testbed::Testbed;
+use crate::testbed::{ExpectedCluster, Testbed};
 
 /// One or more configuration files, such as those of a cluster and its clone.
 pub(super) struct ConfigFiles {
@@ -22,6 +22,7 @@ pub(super) struct ConfigFiles {
     merged: Config,
     /// What is needed to connect to each server of `merged`.
     dials: Vec<Dial>,
+    expected_clusters: Vec<ExpectedCluster>,
 }
 
 impl ConfigFiles {
@@ -69,7 +70,8 @@ impl ConfigFiles {
         }
         let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>()?;
 
-        let loaded = Self { files, merged, dials };
+        let expected_clusters = files.iter().filter_map(|(path, _)| ExpectedCluster::of(path)).collect();
+        let loaded = Self { files, merged, dials, expected_clusters };
         if let Some(warning) = bypass_warning(&loaded.names(), loaded.merged.servers()) {
             console::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
         }
@@ -90,6 +92,7 @@ impl ConfigFiles {
             None => Testbed::existing(self.dials.clone()),
         };
         testbed.environment.sets_e2e = self.merged.sets_e2e();
+        testbed.environment.expected_clusters.clone_from(&self.expected_clusters);
         testbed
     }
 

@@ -34,7 +34,7 @@ use crate::outcome::Outcome;
 use crate::plural::counted;
 use crate::sanitize::shell_argument;
 use crate::shell::Tool;
-use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
+use crate::testbed::{Driver, ExpectedCluster, SessionArguments, Testbed, ToolSession};
 
 /// Creates and manages the keys of a CloudHSM cluster
 ///
@@ -370,6 +370,7 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
         KeyConfig::Console(config) => Some((path.clone(), config)),
     };
     let mut testbed = Testbed::configured(&path, dials);
+    testbed.environment.expected_clusters.extend(ExpectedCluster::of(&path));
     testbed.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
     Ok(Target { testbed, minimum_nodes, console_config })
 }

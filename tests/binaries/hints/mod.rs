@@ -9,3 +9,4 @@ mod searched_sentences;
 mod unlocking;
 mod usage_hints;
 mod user_hints;
+mod wrong_cluster;

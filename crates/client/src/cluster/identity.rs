@@ -70,6 +70,13 @@ impl Cluster {
 }
 
 impl Server {
+    /// Returns the ID of this server's cluster, which differs from that of any clone. Returns `None` unless the server
+    /// is trusted, and for an HSM of an early release, which sends no ID.
+    #[must_use]
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        self.identity()?.id
+    }
+
     /// Returns whether this server and `other` have proved to belong to different clusters, such as a cluster and its
     /// clone.
     #[must_use]

@@ -7,7 +7,6 @@
 
 use std::sync::Arc;
 
-use aws_lc_rs::digest::{SHA256, digest};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::sign::CertifiedKey;
@@ -15,9 +14,9 @@ use rustls::sign::CertifiedKey;
 use super::message::{PeerInfo, Proof};
 use super::view::Digest;
 use crate::engine::attester::Attester;
+use crate::storage::directory::cluster_id;
 use hsm::{Certificates, Identity};
 use protocol::device::Member;
-use protocol::message::ClusterId;
 use wire::anchor::Anchor;
 use wire::certificate;
 use wire::verifier::member_config;
@@ -97,11 +96,6 @@ impl Membership {
         let key = |der| Some(certificate::parse(der).ok()?.public_key().raw.to_vec());
         key(presented).is_some_and(|presented| key(&self.certificate) == Some(presented))
     }
-}
-
-/// Returns the hash of a cluster's name.
-pub(super) fn cluster_id(name: &[u8]) -> ClusterId {
-    ClusterId(digest(&SHA256, name).as_ref().first_chunk().copied().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -35,6 +35,7 @@ use tokio::task;
 use super::engine::Engine;
 use super::engine::attester::Attester;
 use super::engine::worker::Worker;
+use super::storage::directory::cluster_id;
 use deletions::SettledDeletions;
 use hsm::{Certificates, Identity};
 use membership::Membership;
@@ -129,7 +130,7 @@ impl Replication {
 
     /// Returns the id by which clients tell the cluster from others.
     pub(crate) fn cluster_id(&self) -> ClusterId {
-        membership::cluster_id(&self.lock().name)
+        cluster_id(&self.lock().name)
     }
 
     /// Replaces the members, and drops what was known of them. If a member has joined, the settled deletions replicate

@@ -12,6 +12,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use aws_lc_rs::digest::{SHA256, digest};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
@@ -22,6 +23,7 @@ use super::vault::{Family, Vault};
 use files::{self, ReadError, shell_argument, unreadable};
 use hsm::{Certificates, Hsm, OwnerCertificates};
 use protocol::certificate::Certificate;
+use protocol::message::ClusterId;
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate;
 use wire::pem_file::{self, PemError};
@@ -200,6 +202,12 @@ pub fn read_cluster_name(directory: &Path) -> Result<Vec<u8>, DirectoryError> {
         Err(error) if error.is_missing() => Ok(read_certificate(&directory.join(MANUFACTURER_ROOT))?.0),
         name => Ok(name?),
     }
+}
+
+/// Returns the ID that HSMs with this [cluster name](read_cluster_name) send to their clients.
+#[must_use]
+pub fn cluster_id(name: &[u8]) -> ClusterId {
+    ClusterId(digest(&SHA256, name).as_ref().first_chunk().copied().unwrap_or_default())
 }
 
 impl HsmDirectory {

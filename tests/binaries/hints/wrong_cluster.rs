@@ -1,0 +1,51 @@
+//! The tools say so if another cluster answers at the addresses of a cluster's directory.
+
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, run};
+
+use super::followed_hints::shell;
+
+fn beside(cluster: &Cluster, line: &str) -> Exited {
+    run(&mut shell(line, &cluster.path("..")), "")
+}
+
+/// Creates a second cluster with the addresses of the first.
+fn create_twin(first: &Cluster, options: &str) {
+    let net = format!("{}0", first.address(0).strip_suffix('1').unwrap());
+    beside(first, &format!("hsmd cluster init --nodes 2 --net {net} {options}")).with_code(0);
+}
+
+#[test]
+fn a_related_cluster_at_the_same_addresses_gets_one_warning() {
+    let first = Cluster::running(2);
+    beside(&first, "hsmd backup cluster/hsm0 --out backup; echo listUsers > script").with_code(0);
+    beside(&first, r"printf '```\naws-cloudhsm>listUsers\nCommand: listUsers\n```\n' > page.md").with_code(0);
+    create_twin(&first, "--from-backup backup --dir failed-over");
+    let log_of = |line: &str, directory: &str| {
+        beside(&first, &line.replace("CONFIG", &format!("{directory}/cloudhsm_mgmt_util.cfg")))
+            .with_code(0)
+            .stderr
+    };
+
+    for line in [
+        "cloudhsm_mgmt_util CONFIG -c listUsers",
+        "cloudhsm_mgmt_util CONFIG --output json -c listUsers",
+        "key_mgmt_util CONFIG singlecmd listUsers",
+        "cloudhsm_mgmt_util record --config CONFIG script",
+        "cloudhsm_mgmt_util check --strict --config CONFIG page.md page.md",
+    ] {
+        let log = log_of(line, "failed-over");
+        assert_eq!(log.matches("is not an HSM of").count(), 1, "{line}: {log}");
+        assert!(!log.contains("failed"), "an expect script would react to {log}");
+        assert_eq!(log_of(line, "cluster"), "");
+    }
+
+    let list = "cloudhsm_mgmt_util CONFIG -c listUsers";
+    assert_ne!(log_of(&format!("rm -r failed-over/hsm0; {list}"), "failed-over"), "");
+    assert_eq!(log_of(&format!("rm failed-over/hsm1/manufacturerRoot.crt; {list}"), "failed-over"), "");
+    // These servers are not at the addresses of the directory's HSMs, so somebody has chosen them.
+    assert_eq!(
+        log_of(&format!("hsmd cluster clone cluster --dir dr; cp cluster/*.cfg dr; {list}"), "dr"),
+        ""
+    );
+}
