@@ -3,13 +3,14 @@
 use std::path::{self, PathBuf};
 
 use client::cluster::{Cluster, Limitation, Owner, Server};
+use hsmd::storage::directory::is_ca_of_own_cluster;
 use wire::certificate::TrustError;
 
 /// What the operator can do about such a server.
 pub(crate) enum TrustAdvice {
     /// Copy the cluster's CA certificate to this absolute path.
     CopyTo(PathBuf),
-    /// Leave the certificate alone, because a server of another cluster needs it. The text is the advice to print.
+    /// Leave the certificate alone, because another cluster than the server's needs it. The text is the advice to print.
     OtherCluster(String),
 }
 
@@ -32,6 +33,10 @@ pub(crate) fn trust_advice(cluster: &Cluster, server: &Server) -> Option<TrustAd
         Some(other) if real_path.is_some() => TrustAdvice::OtherCluster(format!(
             "The HSM of {server} belongs to another cluster than {other}; give each cluster its own configuration \
              file and CA certificate"
+        )),
+        Some(_) | None if is_ca_of_own_cluster(&path) => TrustAdvice::OtherCluster(format!(
+            "Another cluster may be answering at the address of {server}; keep {}, which is right for the HSMs beside it",
+            path.display()
         )),
         Some(_) | None => TrustAdvice::CopyTo(path),
     })

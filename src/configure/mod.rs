@@ -22,6 +22,7 @@ use client::cluster::{DiscoveryError, authenticated_members, authenticated_membe
 use client_file::ClientFile;
 use console_file::ConsoleFile;
 use files::config::{ConfigError, ServerConfig, Warning};
+use hsmd::storage::directory::is_ca_of_own_cluster;
 use replace::ChangeKind;
 use wire::Limits;
 use wire::identity::TlsIdentity;
@@ -243,14 +244,17 @@ fn require_both<A, B>(
 }
 
 /// Converts the error from asking `seeds` for the cluster's members. If the HSM has not proved that it belongs to the
-/// cluster, the result names the CA certificate's file, and says whether that file is missing.
+/// cluster, the result names the CA certificate's file, and says whether that file is missing. The file in a
+/// cluster's own directory is not named, because the user might then overwrite it.
 fn discovery_error(error: DiscoveryError, seeds: &[ServerConfig]) -> ConfigureError {
     match (error, seeds.first()) {
         (error @ DiscoveryError::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
             let path = server.owner_cert_path();
             ConfigureError::NoCa(error, std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
         }
-        (error @ DiscoveryError::NotProved { .. }, Some(server)) => {
+        (error @ DiscoveryError::NotProved { .. }, Some(server))
+            if !is_ca_of_own_cluster(server.owner_cert_path()) =>
+        {
             ConfigureError::NotProved(error, server.owner_cert_path().to_owned())
         }
         (error, _) => error.into(),

@@ -135,10 +135,9 @@ fn an_unauthenticated_hsm_is_not_queried() {
         format!("configure: {address}:{port}: the server has not proved that it belongs to the cluster");
     let error = files.expect_error(&["--cmu", &address, "--port", &port]);
     let ca = other.path("customerCA.crt");
-    let hint = format!("{} must be the customerCA.crt of this HSM's cluster", ca.display());
     assert_eq!(
         error,
-        format!("{unauthenticated} (Certificate ERROR: [unable to get local issuer certificate])\n{hint}\n")
+        format!("{unauthenticated} (Certificate ERROR: [unable to get local issuer certificate])\n")
     );
     fs::remove_file(&ca).unwrap();
     let error = files.expect_error(&["--cmu", &address, "--port", &port]);

@@ -49,3 +49,26 @@ fn a_related_cluster_at_the_same_addresses_gets_one_warning() {
         ""
     );
 }
+
+#[test]
+fn no_hint_advises_overwriting_a_clusters_own_ca_certificate() {
+    let staging = Cluster::running(2);
+    create_twin(&staging, "--dir prod");
+
+    for (damage, is_intact) in [
+        ("true", true),
+        ("cp prod/hsm0/manufacturerRoot.crt prod/customerCA.crt", false),
+        ("rm prod/customerCA.crt", false),
+    ] {
+        beside(&staging, damage).with_code(0);
+        for tool in ["cloudhsm_mgmt_util", "key_mgmt_util"] {
+            let log = beside(&staging, &format!("{tool} prod/cloudhsm_mgmt_util.cfg")).stderr;
+            assert_eq!(log.contains("Another cluster may be answering"), is_intact, "{log}");
+            assert_eq!(log.contains("the cluster's customerCA.crt to"), !is_intact, "{log}");
+        }
+        let configure =
+            format!("configure --cmu {} --cmu-config prod/cloudhsm_mgmt_util.cfg", staging.address(0));
+        let log = beside(&staging, &configure).stderr;
+        assert_eq!(log.contains("customerCA.crt of this HSM's cluster"), !is_intact, "{log}");
+    }
+}

@@ -210,6 +210,18 @@ pub fn cluster_id(name: &[u8]) -> ClusterId {
     ClusterId(digest(&SHA256, name).as_ref().first_chunk().copied().unwrap_or_default())
 }
 
+/// Returns whether a file has the CA certificate of an HSM in the file's own directory. Such a file is right for that
+/// directory's cluster, even if it does not authenticate the server that has answered.
+#[must_use]
+pub fn is_ca_of_own_cluster(file: &Path) -> bool {
+    let read =
+        |path: &Path| pem_file::chain(path, &files::read_regular(path, files::limit::CONFIG).ok()?).ok();
+    let Ok(file) = file.canonicalize() else { return false };
+    let Some(chain) = read(&file) else { return false };
+    let hsms = file.parent().map(present_hsm_directories).unwrap_or_default();
+    hsms.iter().any(|hsm| read(&hsm.join(CA)).as_ref() == Some(&chain))
+}
+
 impl HsmDirectory {
     /// Opens an HSM's directory.
     ///
