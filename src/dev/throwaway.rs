@@ -3,7 +3,6 @@
 //! Several functions take a `net`, which is the address just below that of the first HSM. With 10.0.2.8, the HSMs
 //! listen on 10.0.2.9, 10.0.2.10 and so on. Without a `net`, they listen on ephemeral loopback ports.
 
-use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
@@ -30,11 +29,11 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
     tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
 }
 
-/// Returns the [`temporary_directory`] that holds a cluster's directory, if any. Only the parent's name is checked, so
-/// a lasting cluster in `cloudhsm-dev-env/c` counts as temporary too.
+/// Returns the [`temporary_directory`] that holds a cluster's directory, if any. The name alone proves nothing, because
+/// a user may keep a lasting cluster in `cloudhsm-dev-env/c`. So the cluster must also have published its sockets.
 pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
-    let is_temporary = |name: &OsStr| name.to_string_lossy().starts_with(PREFIX);
-    directory.parent().filter(|parent| parent.file_name().is_some_and(is_temporary))
+    let parent = directory.parent()?;
+    (has_temporary_name(parent) && temporary_sockets(directory).is_some()).then_some(parent)
 }
 
 /// Returns the sockets on which the HSMs of a temporary cluster listen, such as the cluster of `hsmd exec`. `directory`
@@ -47,9 +46,13 @@ pub(crate) fn temporary_sockets(directory: &Path) -> Option<Vec<SocketAddr>> {
     let is_hsm_directory = directory.join(SETTINGS).exists();
     let cluster = if is_hsm_directory { directory.parent()? } else { &directory };
     // A clone's directory is inside that of the cluster it was cloned from, so look further up than the parent.
-    let is_temporary = cluster.ancestors().any(|ancestor| temporary_parent(ancestor).is_some());
+    let is_temporary = cluster.ancestors().skip(1).any(has_temporary_name);
     let sockets = sharing::read_sockets(cluster);
     if is_temporary && !sockets.is_empty() { Some(sockets) } else { None }
+}
+
+fn has_temporary_name(directory: &Path) -> bool {
+    directory.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
 }
 
 impl DevCluster {

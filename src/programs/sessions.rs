@@ -157,9 +157,7 @@ fn after_failed_selection(console: &dyn Console, testbed: &Testbed) -> AfterFail
     if !is_piped || testbed.arguments().on_error.is_some() {
         return AfterFailedSelection::Change;
     }
-    // A cluster that accepts directives may still be a lasting one, which `CLOUDHSM_CLUSTER_DIR` names for `hsmd fault`.
-    let is_test_cluster = testbed.dev().is_some() || testbed.is_temporary();
-    if is_test_cluster { AfterFailedSelection::Warn } else { AfterFailedSelection::Refuse }
+    if testbed.is_lasting() { AfterFailedSelection::Refuse } else { AfterFailedSelection::Warn }
 }
 
 /// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.

@@ -4,12 +4,15 @@
 //! *taken* when a new key or user gets it. A test is told about each fault that never fires, and each number that is
 //! never taken.
 
-use std::{fmt, process};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::{fmt, mem, process};
 
 use super::{Testbed, TestbedError};
 use crate::shell::Tool;
+use files::shell_argument;
 use hsm::Choice;
-use hsmd::faults::{self, FaultId, FaultKind, FaultSpec, Injector};
+use hsmd::faults::{self, ConnectionFault, FaultId, FaultKind, FaultSpec, Injector};
 
 /// An injected fault, which fires only if a request or a connection triggers it.
 pub(super) struct InjectedFault {
@@ -43,6 +46,52 @@ impl fmt::Display for Unused {
             Self::Fault(fault) => fault.fmt(f),
             Self::Number(choice) => choice.fmt(f),
         }
+    }
+}
+
+/// The faults that directives have left in effect on a lasting cluster, where they outlive the program.
+#[derive(Default)]
+pub(crate) struct StandingFaults {
+    directory: PathBuf,
+    /// The servers with a fault that `is back` ends.
+    servers: BTreeSet<usize>,
+    is_clock_ahead: bool,
+}
+
+impl StandingFaults {
+    /// Takes note of the faults that a testbed has injected or ended.
+    pub(crate) fn follow(&mut self, testbed: &Testbed) {
+        match &testbed.directory {
+            Some(directory) if testbed.is_lasting() => self.directory.clone_from(directory),
+            Some(_) | None => return,
+        }
+
+        // The servers of a clone come last, and end with the testbed.
+        let lasting_count =
+            testbed.injectors.borrow().len().saturating_sub(testbed.clone_size().unwrap_or_default());
+        for InjectedFault { fault, .. } in testbed.injected.borrow().iter() {
+            let is_affected = |server: &usize| fault.server.is_none_or(|number| number == *server);
+            match fault.what {
+                FaultKind::Door(ConnectionFault::Open) => self.servers.retain(|server| !is_affected(server)),
+                FaultKind::Door(_) | FaultKind::Fault(..) | FaultKind::Condition(_) => {
+                    self.servers.extend((0..lasting_count).filter(is_affected));
+                }
+                FaultKind::ClockAhead(_) => self.is_clock_ahead = true,
+                FaultKind::Restarts | FaultKind::Lacks(_) => {}
+            }
+        }
+    }
+
+    /// Returns how to end each fault, and forgets the faults.
+    pub(crate) fn take_remedies(&mut self) -> Vec<String> {
+        let Self { directory, servers, is_clock_ahead } = mem::take(self);
+        let directory = shell_argument(directory);
+        let remedy = |server| format!("`hsmd fault --dir {directory} server {server} is back` ends it");
+        let mut remedies: Vec<_> = servers.iter().map(remedy).collect();
+        if is_clock_ahead {
+            remedies.push("restart hsmd to set the clock right".to_owned());
+        }
+        remedies
     }
 }
 

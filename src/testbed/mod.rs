@@ -47,7 +47,7 @@ use hsmd::provisioning::backup::Backup;
 pub(crate) use directive::{Directive, directive};
 pub use error::TestbedError;
 pub(crate) use expected_cluster::ExpectedCluster;
-pub(crate) use faults::Unused;
+pub(crate) use faults::{StandingFaults, Unused};
 pub(crate) use file::{ShownFile, is_encoded};
 #[cfg(feature = "service")]
 pub(crate) use help::FAULTS;
@@ -142,6 +142,12 @@ impl Testbed {
         self.directory.as_deref().and_then(temporary_parent).is_some()
     }
 
+    /// Returns whether the cluster has users and keys to lose, because it is neither a development cluster nor that of
+    /// `hsmd exec`.
+    pub(crate) fn is_lasting(&self) -> bool {
+        self.dev.is_none() && !self.is_temporary()
+    }
+
     /// Returns the number of HSMs in the clone, if there is one.
     #[must_use]
     pub fn clone_size(&self) -> Option<usize> {
@@ -187,7 +193,8 @@ impl Testbed {
         }
     }
 
-    /// Returns whether this is a test cluster, and not that of an ordinary configuration.
+    /// Returns whether directives may set up the cluster and inject faults. That holds for a test cluster, but also for
+    /// a lasting cluster that `CLOUDHSM_CLUSTER_DIR` names, so it does not mean that nothing can be lost.
     #[must_use]
     pub fn supports_directives(&self) -> bool {
         !self.injectors.borrow().is_empty()

@@ -4,8 +4,8 @@
 use protocol::Secret;
 
 use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deletion, is_password_prompt,
-    is_spaced_comment, prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deleting_directive, is_deletion,
+    is_password_prompt, is_spaced_comment, prompt_of,
 };
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
@@ -58,11 +58,12 @@ pub(crate) struct Turn {
     pub(super) shows_banner: bool,
 }
 
-/// Whether directives may set up a cluster and inject faults into it. Only a test cluster allows that.
+/// Whether directives may set up a cluster and inject faults into it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClusterKind {
+    /// A test cluster, or a lasting one that `CLOUDHSM_CLUSTER_DIR` names. So no safety stop may depend on this.
     Test,
-    /// A cluster whose users and keys last.
+    /// Any other cluster whose users and keys last.
     Lasting,
 }
 
@@ -128,10 +129,11 @@ impl ParsedLine {
         Some((tool, whole))
     }
 
-    /// Returns whether this is a command that deletes a key or a user. `below` has the following lines, which may
-    /// continue the command.
+    /// Returns whether this is a command or a directive that deletes a key or a user. `below` has the following lines,
+    /// which may continue the command.
     pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
-        self.whole_command(below).is_some_and(|(tool, typed)| is_deletion(tool, &typed))
+        self.directive().as_ref().is_some_and(is_deleting_directive)
+            || self.whole_command(below).is_some_and(|(tool, typed)| is_deletion(tool, &typed))
     }
 
     /// If this line is a prompt that a running command shows, such as `Enter password:`, returns that prompt and the

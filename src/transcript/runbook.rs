@@ -135,18 +135,18 @@ impl Runbook {
 
     /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
     /// may rely on that step, for example on the export of the key.
-    pub(crate) fn deletion_below_lost_step(&self, given: &[String]) -> Option<Finding> {
+    pub(crate) fn deletion_below_lost_step(&self, given: &[String], cluster: ClusterKind) -> Option<Finding> {
         let (lost, gap) = self.page.as_ref()?.unsafe_below?;
-        let line = self.deletions(given).into_iter().find(|line| *line > lost)?;
+        let line = self.deletions(given, cluster).into_iter().find(|line| *line > lost)?;
         Some(FindingKind::DeletionBelowLostStep { gap, line }.at(lost))
     }
 
-    /// Returns the warnings that are known before anything runs.
-    pub(crate) fn warnings(&self, given: &[String], cluster: ClusterKind) -> Vec<Finding> {
+    /// Returns the warnings that are known before anything runs. `deletions` has the numbers of the lines that would
+    /// delete something for good.
+    pub(crate) fn warnings(&self, deletions: &[usize]) -> Vec<Finding> {
         let Some(page) = &self.page else { return Vec::new() };
-        let deletions = if cluster == ClusterKind::Lasting { self.deletions(given) } else { Vec::new() };
-        // A gap is a part of the page that does not run. On a cluster that keeps its changes, warn of each gap that a
-        // deletion follows, and name the nearest such deletion.
+        // A gap is a part of the page that does not run. Warn of each gap that a deletion follows, and name the nearest
+        // such deletion.
         let above_deletion = |&(number, gap)| {
             let line = *deletions.get(deletions.partition_point(|line| *line < number))?;
             Some(FindingKind::GapAboveDeletion { gap, line }.at(number))
@@ -154,10 +154,10 @@ impl Runbook {
         page.warnings.iter().cloned().chain(page.gaps.iter().filter_map(above_deletion)).collect()
     }
 
-    /// Returns the numbers of the lines that delete a key or a user on a lasting cluster. `given` has the arguments of
-    /// `--var`, because the parser recognizes a deletion only once its placeholders are filled in.
-    pub(crate) fn deletions(&self, given: &[String]) -> Vec<usize> {
-        let filled = self.filled(given, ClusterKind::Lasting);
+    /// Returns the numbers of the lines that delete a key or a user. `given` has the arguments of `--var`, because the
+    /// parser recognizes a deletion only once its placeholders are filled in.
+    pub(crate) fn deletions(&self, given: &[String], cluster: ClusterKind) -> Vec<usize> {
+        let filled = self.filled(given, cluster);
         // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.
         let below = |number: usize| filled.lines.iter().skip(number).map(|line| &line.parsed);
         (1..)

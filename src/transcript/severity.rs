@@ -126,7 +126,7 @@ impl FindingKind {
             | Self::ShellCommand
             | Self::NoTest
             | Self::Unreadable(_) => Severity::Warning,
-            Self::UncomparedStdout | Self::SkippedSetup => Severity::Note,
+            Self::UncomparedStdout | Self::StandingFault(_) | Self::SkippedSetup => Severity::Note,
         }
     }
 }

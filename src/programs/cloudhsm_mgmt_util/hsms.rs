@@ -2,6 +2,7 @@
 //! `--config`, or a new test cluster for each file.
 
 use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::Args;
 use files::{AccessLog, Protection};
@@ -17,7 +18,7 @@ use crate::plural::counted;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
 use crate::shell::OnError;
-use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, Testbed};
+use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, StandingFaults, Testbed};
 use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
 
 #[derive(Args)]
@@ -47,6 +48,8 @@ pub(super) struct HsmArguments {
 pub(super) struct Hsms {
     source: Source,
     pub(super) arguments: SessionArguments,
+    /// What all files so far have left in effect on a lasting cluster.
+    standing_faults: Mutex<StandingFaults>,
 }
 
 enum Source {
@@ -72,7 +75,7 @@ impl HsmArguments {
                 Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)
             }
         };
-        Ok(Hsms { source, arguments: with_env(PROGRAM, self.session) })
+        Ok(Hsms { source, arguments: with_env(PROGRAM, self.session), standing_faults: Mutex::default() })
     }
 
     /// Returns a note if the file's test cluster has another size than `--dev N` asks for. Without the note, a user
@@ -98,7 +101,7 @@ impl HsmArguments {
 }
 
 impl Hsms {
-    /// Returns whether the HSMs are a test cluster. Configured HSMs count as a test cluster only if their configuration
+    /// Returns whether the HSMs accept directives and sample values. Configured HSMs do so only if their configuration
     /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
@@ -107,10 +110,37 @@ impl Hsms {
         }
     }
 
+    /// Returns whether the HSMs have users and keys to lose.
+    pub(super) fn is_lasting(&self) -> bool {
+        matches!(&self.source, Source::Configured(config) if config.testbed().is_lasting())
+    }
+
+    /// Says so if a lasting cluster accepts directives. The user may have set the variable only for `hsmd fault`.
+    pub(super) fn note_accepted_directives(&self) {
+        if self.is_lasting() && self.kind() == ClusterKind::Test {
+            console::warn(
+                PROGRAM,
+                &[
+                    "note: CLOUDHSM_CLUSTER_DIR makes this lasting cluster accept sample values and directives",
+                ],
+            );
+        }
+    }
+
+    /// Returns a note for each injected fault that is still in effect, and forgets those faults.
+    pub(super) fn take_standing_faults(&self) -> Vec<Finding> {
+        let remedies = self.standing_faults().take_remedies();
+        remedies.into_iter().map(|remedy| FindingKind::StandingFault(remedy).into()).collect()
+    }
+
+    fn standing_faults(&self) -> MutexGuard<'_, StandingFaults> {
+        self.standing_faults.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Returns whether a run must stop where going on could do harm. That is so on a cluster that keeps its changes,
     /// unless the operator has passed `--on-error continue`.
     pub(super) fn has_safety_stops(&self) -> bool {
-        self.kind() == ClusterKind::Lasting && self.arguments.on_error != Some(OnError::Continue)
+        self.is_lasting() && self.arguments.on_error != Some(OnError::Continue)
     }
 
     /// Returns the `#! cluster` line that describes the test cluster of a file with this text, or `None` for configured
@@ -171,7 +201,12 @@ impl Hsms {
         let directory = file.directory();
         let overlay =
             || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(Finding::unusable);
-        let work = |testbed| work(&self.prepared(testbed, file, worker));
+        let work = |testbed| {
+            let testbed = self.prepared(testbed, file, worker);
+            let result = work(&testbed);
+            self.standing_faults().follow(&testbed);
+            result
+        };
         match &self.source {
             Source::Configured(config) => {
                 let testbed = config.testbed();

@@ -30,9 +30,8 @@ impl StopRule {
         // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
         let stated = testbed.options(SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() });
         let on_command_line = testbed.environment.arguments.on_error;
-        let is_test_cluster = testbed.supports_directives();
         match (on_command_line, stated.on_error) {
-            _ if is_test_cluster => Self::Never,
+            _ if !testbed.is_lasting() => Self::Never,
             (Some(OnError::Continue), _) => Self::Never,
             (None, OnError::Continue) => self.despite_failures(),
             (Some(OnError::Stop), _) | (None, OnError::Stop) => self,

@@ -117,6 +117,9 @@ impl<'a> Recorder<'a> {
         for (number, line) in (self.offset + self.lines_recorded + 1..).zip(lines) {
             let line = line.trim_start();
             let kind = LineKind::of(line);
+            if kind == LineKind::Directive && !self.has_ended && self.deletions.contains(&number) {
+                self.has_ended = self.stops_before_deletion(number);
+            }
             if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
@@ -201,8 +204,9 @@ impl Console for Recorder<'_> {
             return input;
         }
         self.record_input(prompt, by_ref(&input));
-        // `record_input` has just run the directives above this line. If a directive has failed, the line must not run.
-        if self.journal.log().has_error() {
+        // `record_input` has just run the directives above this line. If a directive has failed, or the recording has
+        // stopped before it, the line must not run.
+        if self.has_ended || self.journal.log().has_error() {
             return Input::Ended;
         }
         if let Input::Given(line) = &input

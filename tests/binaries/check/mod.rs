@@ -14,6 +14,7 @@ mod inputs;
 mod lasting;
 mod lost_steps;
 mod markdown;
+mod named_cluster;
 mod names;
 mod omissions;
 mod page;

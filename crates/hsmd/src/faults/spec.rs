@@ -57,6 +57,12 @@ impl FaultKind {
         matches!(self, Self::Fault(..) | Self::Condition(Condition::Busy(Some(1..))))
     }
 
+    /// Returns whether the fault removes a user or a key from the store. Neither `is back` nor a restart undoes that.
+    #[must_use]
+    pub fn removes_data(&self) -> bool {
+        matches!(self, Self::Lacks(_))
+    }
+
     /// Returns the condition that the HSM is in afterwards, if the fault sets one.
     #[must_use]
     pub fn condition(&self) -> Option<Condition> {

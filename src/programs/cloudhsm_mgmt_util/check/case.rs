@@ -16,7 +16,7 @@ pub(super) struct Case {
     pub(super) verdict: Verdict,
     pub(super) time: Duration,
     /// The findings in the order of the file.
-    findings: Vec<Finding>,
+    pub(super) findings: Vec<Finding>,
     pub(super) diff: String,
     /// Whether the file differs, and `--update` would rewrite it.
     pub(super) is_updatable: bool,

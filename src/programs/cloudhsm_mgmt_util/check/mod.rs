@@ -154,6 +154,8 @@ impl CheckArguments {
             }
         };
 
+        hsms.note_accepted_directives();
+
         let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
         let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
@@ -249,6 +251,7 @@ impl CheckArguments {
         if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.has_safety_stops())
         {
             stopped_by.get_or_init(|| checked.case.name.clone());
+            checked.case.findings.extend(hsms.take_standing_faults());
         }
         checked
     }
@@ -275,7 +278,7 @@ impl CheckArguments {
         if self.strict {
             verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
         }
-        findings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(&self.values, hsms.kind())));
+        findings.extend(self.warnings(hsms, &file));
         checked.size_note = self.hsms.size_note(hsms, &file);
         if let Some(page) = file.page() {
             checked.coverage = left_out::describe(&file.name, page, &played, self.verbose);
@@ -309,6 +312,14 @@ impl CheckArguments {
         }
     }
 
+    /// Returns the warnings about a page that are known before it runs.
+    fn warnings(&self, hsms: &Hsms, file: &TextFile) -> Vec<Finding> {
+        let Some(runbook) = &file.runbook else { return Vec::new() };
+        let deletions =
+            if hsms.is_lasting() { runbook.deletions(&self.values, hsms.kind()) } else { Vec::new() };
+        runbook.warnings(&deletions)
+    }
+
     /// Under `--strict`, fails if the file has a warning that is known before it runs.
     fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
         if !self.strict {
@@ -317,7 +328,7 @@ impl CheckArguments {
         let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
         let mut warnings: Vec<Finding> =
             spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
-        warnings.extend(file.runbook.iter().flat_map(|runbook| runbook.warnings(&self.values, hsms.kind())));
+        warnings.extend(self.warnings(hsms, file));
         if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
     }
 
@@ -327,7 +338,7 @@ impl CheckArguments {
             (Some(runbook), _) => {
                 let prepared = runbook.prepare(&self.values, hsms.kind())?;
                 if hsms.has_safety_stops()
-                    && let Some(error) = runbook.deletion_below_lost_step(&self.values)
+                    && let Some(error) = runbook.deletion_below_lost_step(&self.values, hsms.kind())
                 {
                     return Err(vec![error]);
                 }

@@ -32,9 +32,9 @@ impl Found {
         let Some(file) = TextFile::peek(&self.path) else { return true };
         let Some(runbook) = &file.runbook else { return has_deletion(&file.saved.text) };
 
-        !runbook.deletions(values).is_empty()
+        !runbook.deletions(values, cluster).is_empty()
             || runbook.prepare(values, cluster).is_err()
-            || !runbook.warnings(values, cluster).is_empty()
+            || !runbook.warnings(&[]).is_empty()
     }
 }
 

@@ -146,6 +146,9 @@ impl<S: Stage> Player<S> {
     pub fn read_comments(&mut self) {
         self.journal.log().current = None;
         while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
+            if self.stops_before_directive(self.next) {
+                break;
+            }
             let Some(line) = self.lines.get(self.next) else { break };
             self.next += 1;
             self.journal.comment(self.next, line, &mut self.stage);
@@ -217,6 +220,14 @@ impl<S: Stage> Player<S> {
         self.stop_rule != StopRule::Never
             && self.is_deletion(at)
             && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1, self.stop_rule)
+    }
+
+    /// Returns whether the line at this index is a directive that deletes something, and must not run. Other directives
+    /// run even directly below a failed command, because they may end a fault.
+    fn stops_before_directive(&mut self, at: usize) -> bool {
+        self.kind(at) == LineKind::Directive
+            && self.is_deletion(at)
+            && (self.has_diverged() || self.stops_before_deletion(at))
     }
 
     fn is_deletion(&self, at: usize) -> bool {
@@ -374,11 +385,12 @@ impl<S: Stage> Player<S> {
 
     /// Runs a directive, or records that a line of input was not played.
     fn consume_step(&mut self, timing: Timing) {
+        let may_run = timing == Timing::InSession && !self.stops_before_directive(self.next);
         let Some(step @ ParsedLine { text: line, kind, .. }) = self.parsed_lines.get(self.next) else {
             return;
         };
         self.next += 1;
-        if *kind == LineKind::Directive && (timing == Timing::InSession || step.compares_file()) {
+        if *kind == LineKind::Directive && (may_run || step.compares_file()) {
             return self.journal.comment(self.next, line, &mut self.stage);
         }
         let mut log = self.journal.log();

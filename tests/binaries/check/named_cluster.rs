@@ -1,0 +1,102 @@
+//! A lasting cluster that `CLOUDHSM_CLUSTER_DIR` names accepts directives, but keeps the safety stops of `check`.
+
+use std::fs;
+
+use testutils::cluster::Cluster;
+use testutils::process::{Exited, run};
+
+use super::page::{assert_has, fenced};
+use crate::hints::followed_hints::{between, shell};
+
+const LOGIN: &str = "Command: loginHSM -u CU -s alice -p password1";
+const FAILING_EXPORT: &str = "Command: exSymKey -k 6 -w 99 -out saved.key";
+const CHECK: &str = "cloudhsm_mgmt_util check --config $CLOUDHSM_CLUSTER_DIR/cloudhsm_mgmt_util.cfg";
+
+fn beside(cluster: &Cluster, line: &str) -> Exited {
+    run(shell(line, &cluster.path("..")).env("CLOUDHSM_CLUSTER_DIR", "cluster"), "")
+}
+
+fn check(cluster: &Cluster, page: &str, arguments: &str) -> Exited {
+    fs::write(cluster.path("../page.md"), page).unwrap();
+    beside(cluster, &format!("{CHECK} {arguments} page.md"))
+}
+
+fn has_key(cluster: &Cluster) -> bool {
+    cluster.play("loginHSM CU alice password1\ngetKeyInfo 6\n").code == Some(0)
+}
+
+#[test]
+fn nothing_deletes_a_key_whose_export_has_failed_or_not_run() {
+    let cluster = Cluster::populated(1);
+    for deletion in [
+        fenced("Command: deleteKey -k 6"),
+        format!("<!-- #! var key=6 -->\n{}", fenced("Command: deleteKey -k <key>")),
+        "<!-- #! setup loginHSM CU alice password1 -->\n<!-- #! setup deleteKey -k 6 -->\n".to_owned(),
+        "<!-- #! server all lacks key 6 -->\n".to_owned(),
+    ] {
+        for (step, options, message) in [
+            (FAILING_EXPORT, "", "stopped here"),
+            (FAILING_EXPORT, "--update", "stopped here"),
+            ("exSymKey -k 6 -w 4 -out saved.key", "", "nothing was run, because this command does not run"),
+            ("ssh vault save-key", "--strict", "deletes a key or a user"),
+        ] {
+            let page = [fenced(LOGIN), fenced(step), deletion.clone(), fenced("Command: listUsers")].concat();
+            assert_has(&check(&cluster, &page, options).stderr, message);
+            assert!(has_key(&cluster), "{page}");
+        }
+    }
+
+    for deletion in ["#! server all lacks key 6", "#! tool key_mgmt_util\n#! server all lacks key 6"] {
+        fs::write(cluster.path("../script"), format!("getKeyInfo 99\n{deletion}\nlistUsers\n")).unwrap();
+        assert_has(
+            &beside(&cluster, &format!("{CHECK} --update script")).stderr,
+            "this deletion did not run",
+        );
+        assert!(has_key(&cluster));
+    }
+}
+
+#[test]
+fn a_sample_password_is_accepted_with_a_note_and_a_wrong_one_is_tried_once() {
+    let cluster = Cluster::populated(1);
+    for (password, code) in [("sample123", 1), ("password1", 0)] {
+        let page = format!(
+            "<!-- #! var password={password} -->\n{}",
+            fenced("aws-cloudhsm>loginHSM CO admin <password>")
+        );
+
+        let log =
+            check(&cluster, &page, &format!("--strict {}", "page.md ".repeat(5))).with_code(code).stderr;
+
+        assert_eq!(log.matches("accept sample values and directives").count(), 1, "{log}");
+    }
+}
+
+#[test]
+fn a_stop_names_the_command_that_ends_an_earlier_files_fault() {
+    let cluster = Cluster::populated(2);
+    let faults = "#! server all is down\n#! server 0 is back\n";
+    let earlier = fenced(&format!("aws-cloudhsm>listUsers\n{faults}aws-cloudhsm>info server 0"));
+    fs::write(cluster.path("../earlier.md"), earlier).unwrap();
+
+    let log = check(&cluster, &fenced("aws-cloudhsm>listUsers"), "earlier.md").with_code(1).stderr;
+
+    assert_eq!(log.matches("outlives this check").count(), 1, "{log}");
+    assert!(!has_key(&cluster));
+    beside(&cluster, between(&log, "page.md: note: an injected fault outlives this check; `", "`"))
+        .with_code(0);
+    assert!(has_key(&cluster));
+}
+
+#[test]
+fn the_name_of_a_directory_makes_no_cluster_temporary() {
+    let cluster = Cluster::populated(1);
+    let page = fenced(&format!("{LOGIN}\nCommand: getAttribute -o 6 -a 3 -out label.txt"));
+    fs::write(cluster.path("../page.md"), page).unwrap();
+
+    let moved =
+        "mkdir cloudhsm-dev-env; mv cluster cloudhsm-dev-env; CLOUDHSM_CLUSTER_DIR=cloudhsm-dev-env/cluster";
+    let label = beside(&cluster, &format!("{moved}; {CHECK} page.md; cat label.txt")).with_code(0).stdout;
+
+    assert_has(&label, "first");
+}
