@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::{fmt, mem, process};
 
 use super::{Testbed, TestbedError};
+use crate::console;
 use crate::shell::Tool;
 use files::shell_argument;
 use hsm::Choice;
@@ -140,7 +141,16 @@ impl Testbed {
         // because those tools keep their connections, and so may never meet it.
         let keeps_connections = matches!(self.tool.get(), Some(Tool::Console | Tool::Keys));
         let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Door(_));
-        let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;
+        let servers = faults::inject_and_report_loss(
+            &self.injectors.borrow(),
+            fault,
+            is_watched.then_some(id),
+            |loss| {
+                if self.is_lasting() {
+                    console::report(&console::make_safe_for_expect(&format!("warning: {loss}")));
+                }
+            },
+        )?;
         injected.push(InjectedFault { id, fault: fault.clone(), servers });
         Ok(())
     }

@@ -6,7 +6,7 @@ use crate::console::{Candidate, Completion, fold};
 use crate::shell::Tool;
 
 /// The help text for faults. Completion parses this text, so its layout matters. An indented line has one or more
-/// faults, separated by ` | `, and perhaps a description after two spaces. Any other line is a heading.
+/// faults, separated by ` | `, and perhaps a description after two spaces. Any other line is a heading or a remark.
 pub(crate) const FAULTS: &str = "\
 A fault is `server N` followed by one of these, where N is an HSM's number (from 0) or `all`:
   is down                      close all connections, and new ones at once
@@ -22,7 +22,9 @@ For every new connection:
   refuses | stalls | is no HSM | has another key
 For one request, followed by `after COUNT`, the number of requests that are served first:
   dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
-  sends garbage | sends half an answer | sends too much | sends another answer";
+  sends garbage | sends half an answer | sends too much | sends another answer
+`lacks` removes data, also under --dev-dir. No `is back` or restart undoes it:
+a lost key or user returns only from another HSM.";
 
 /// The width to which help is wrapped.
 const COLUMNS: usize = 80;

@@ -259,6 +259,7 @@ impl Listener {
                 console::report(&format!("{}: warning: ignored {line}: {error}", self.own_tool.name()));
                 if let (TestbedError::NotDevelopment, Ok(Directive::Fault(fault))) =
                     (&error, Directive::parse(text))
+                    && !fault.what.removes_data()
                 {
                     console::report(&format!(
                         "On a lasting cluster, run `hsmd fault --dir DIR {fault}` in a shell"

@@ -218,7 +218,9 @@ fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) 
     (1..).zip(parsed_lines).find_map(|(number, parsed)| {
         let kind = if parsed.source == Source::Hidden {
             FindingKind::NeedsTestCluster("a hidden line")
-        } else if let Directive::Fault(_) = parsed.directive()? {
+        } else if let Directive::Fault(fault) = parsed.directive()?
+            && !fault.what.removes_data()
+        {
             FindingKind::FaultOnLastingCluster
         } else {
             FindingKind::NeedsTestCluster(parsed.directive()?.only_for_tests()?)

@@ -147,8 +147,13 @@ fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), Daemon
     let injectors: Vec<Injector> = running.iter().map(|hsm| Injector::of(hsm, &Handle::current())).collect();
     for fault in faults {
         tracing::warn!(target: LOG_TARGET, "Injected fault: {fault}");
-        faults::inject(&injectors, fault, None)
-            .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
+        faults::inject_and_report_loss(
+            &injectors,
+            fault,
+            None,
+            |loss| tracing::warn!(target: LOG_TARGET, "{loss}"),
+        )
+        .map_err(|error| DaemonError::Fault(fault.to_string(), error))?;
     }
     Ok(())
 }

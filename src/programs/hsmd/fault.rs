@@ -8,7 +8,8 @@ use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec};
 pub(super) use crate::testbed::FAULTS;
 
 use super::error::HsmdError;
-use crate::dev::injectors_in;
+use crate::console;
+use crate::dev::{injectors_in, temporary_sockets};
 use crate::sanitize::shell_argument;
 
 #[derive(clap::Args)]
@@ -32,7 +33,12 @@ pub(super) fn run(arguments: FaultArguments) -> Result<(), HsmdError> {
     let dir = dir.ok_or(HsmdError::NoCluster)?;
     let servers = injectors_in(&dir)?;
     if !only_check {
-        return Ok(faults::inject(&servers, &fault, None).map(drop)?);
+        faults::inject_and_report_loss(&servers, &fault, None, |loss| {
+            if temporary_sockets(&dir).is_none() {
+                console::report(&format!("hsmd: warning: {loss}"));
+            }
+        })?;
+        return Ok(());
     }
     if !fault.what.counts_requests() {
         return Err(HsmdError::FaultWithoutCount(fault));

@@ -100,3 +100,25 @@ fn the_name_of_a_directory_makes_no_cluster_temporary() {
 
     assert_has(&label, "first");
 }
+
+#[test]
+fn lacks_says_what_it_has_removed_from_a_lasting_cluster_and_is_never_advised_there() {
+    const CONSOLE: &str = "cloudhsm_mgmt_util cluster/cloudhsm_mgmt_util.cfg";
+    let cluster = Cluster::populated(2);
+    fs::write(cluster.path("../script"), "#! server all lacks CU bob\nlistUsers\n").unwrap();
+
+    for line in [format!("{CONSOLE} -f script"), format!("{CHECK} --update script")] {
+        let log = beside(&cluster, &format!("env -u CLOUDHSM_CLUSTER_DIR {line}")).stderr;
+        assert!(log.contains("test cluster") && !log.contains("hsmd fault"), "{log}");
+    }
+    for (line, code, message) in [
+        (&*format!("{CONSOLE} -f script"), 0, "removed CU bob from server 0, server 1;"),
+        ("hsmd fault server 1 lacks key 6", 0, "removed key 6 from server 1;"),
+        ("hsmd fault server all lacks key 6", 1, "removed key 6 from server 0;"),
+    ] {
+        assert_has(&beside(&cluster, line).with_code(code).stderr, message);
+    }
+
+    let temporary = beside(&cluster, "hsmd exec -- hsmd fault server 0 lacks CU app").with_code(0);
+    assert!(!temporary.stderr.contains("removed"), "{}", temporary.stderr);
+}

@@ -9,14 +9,14 @@ use tokio::runtime::Handle;
 
 use super::fault::FaultId;
 use super::relay::RelayError;
-use super::spec::FaultSpec;
+use super::spec::{FaultKind, FaultSpec};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::fault_request::{FaultRequest, STOPPED, execute};
 use crate::serving::run::RunningHsm;
 use crate::serving::shared::Shared;
 use crate::storage::directory::{DirectoryError, hsm_directories};
 use files::os_error_text;
-use hsm::Choice;
+use hsm::{Choice, LostObject};
 
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
 pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
@@ -72,6 +72,38 @@ pub fn inject(servers: &[Injector], fault: &FaultSpec, id: Option<FaultId>) -> R
     let chosen = select(servers, fault)?;
     chosen.iter().try_for_each(|server| server.inject(fault, id))?;
     Ok(chosen.len())
+}
+
+/// Like [`inject`], for HSMs that keep their data. If the fault removes a user or a key, `report` gets a sentence that
+/// says so, even if the fault then fails on a later server.
+///
+/// # Errors
+///
+/// See [`inject`].
+pub fn inject_and_report_loss(
+    servers: &[Injector],
+    fault: &FaultSpec,
+    id: Option<FaultId>,
+    report: impl FnOnce(&str),
+) -> Result<usize, InjectError> {
+    let FaultKind::Lacks(lost) = &fault.what else { return inject(servers, fault, id) };
+    let lost = match lost {
+        LostObject::Key(handle) => format!("key {handle}"),
+        LostObject::User(user_type, name) => format!("{user_type} {name}"),
+    };
+
+    let mut affected = Vec::new();
+    let mut numbered = select(servers, fault)?.iter().zip(fault.server.unwrap_or_default()..);
+    let result = numbered.try_for_each(|(server, number)| {
+        server.inject(fault, id).map(|()| affected.push(format!("server {number}")))
+    });
+    if !affected.is_empty() {
+        report(&format!(
+            "removed {lost} from {}; it can return only from another HSM that has it",
+            affected.join(", ")
+        ));
+    }
+    result.map(|()| affected.len())
 }
 
 /// Returns whether a fault that [counts requests](super::FaultKind::counts_requests) has fired since it was
