@@ -20,6 +20,7 @@ use super::error::HsmdError;
 use crate::console::report;
 
 use super::next::{self, Users};
+use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
 use super::{ignore_signals, print, read_backup};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
@@ -28,9 +29,8 @@ use crate::programs::only_for_this_run;
 pub(super) enum Command {
     /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
     Init {
-        /// Directory to create
-        #[arg(long)]
-        dir: PathBuf,
+        #[command(flatten)]
+        dir: PathArgument<NewDirectory>,
         /// Number of HSMs
         #[arg(long, default_value_t = 3)]
         nodes: u32,
@@ -62,21 +62,18 @@ pub(super) enum Command {
     Clone(CloneArguments),
     /// Write the CA certificate and the client configurations, without secrets, for another host or container
     Bundle {
-        /// Cluster directory
-        #[arg(long)]
-        dir: PathBuf,
-        /// Output directory
-        #[arg(long)]
-        out: PathBuf,
+        #[command(flatten)]
+        dir: PathArgument<ExistingCluster>,
+        #[command(flatten)]
+        out: PathArgument<BundleDirectory>,
         /// Replace another cluster's bundle without a warning, and keep a .bak only of a file that loses a setting
         #[arg(long)]
         force: bool,
     },
     /// Install the cluster certificate that your CA issued from the CSR; the cluster must be stopped
     Initialize {
-        /// Cluster directory
-        #[arg(long)]
-        dir: PathBuf,
+        #[command(flatten)]
+        dir: PathArgument<ExistingCluster>,
         /// Cluster certificate issued from the CSR (PEM)
         #[arg(long, required_unless_present = "member", requires = "trust_anchor")]
         signed_cert: Option<PathBuf>,
@@ -89,9 +86,8 @@ pub(super) enum Command {
     },
     /// Add an HSM with the users and keys of the cluster, which may be running
     AddMember {
-        /// Cluster directory
-        #[arg(long)]
-        dir: PathBuf,
+        #[command(flatten)]
+        dir: PathArgument<ExistingCluster>,
         /// Host name or address of the new HSM [default: the next address, or the host that the HSMs share]
         #[arg(long, value_parser = parse_host)]
         host: Option<String>,
@@ -106,10 +102,10 @@ pub(super) enum Command {
         member: Option<PathBuf>,
     },
     /// Remove a stopped or lost HSM from the cluster, which may be running
+    #[command(allow_missing_positional = true)]
     RemoveMember {
-        /// Cluster directory
-        #[arg(long)]
-        dir: PathBuf,
+        #[command(flatten)]
+        dir: PathArgument<ExistingCluster>,
         /// Name of the HSM's directory, such as hsm1
         name: String,
     },
@@ -119,9 +115,8 @@ pub(super) enum Command {
 pub(super) struct CloneArguments {
     /// Cluster directory, or the data directory of the HSM to copy
     source: PathBuf,
-    /// Directory to create
-    #[arg(long)]
-    dir: PathBuf,
+    #[command(flatten)]
+    dir: PathArgument<NewDirectory>,
     /// Number of HSMs [default: as many as the source has]
     #[arg(long)]
     nodes: Option<u32>,
@@ -152,22 +147,24 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
 
             if let Some(file) = from_backup {
                 let mut backup = read_backup(&file, key_file.as_deref())?;
-                clone_cluster_with(&dir, &new, &mut backup, first_node, &options)?;
-                if let Some(warning) = restore::collision_warning(&dir, &new, &backup, first_node, &options) {
+                clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
+                if let Some(warning) =
+                    restore::collision_warning(&dir.path, &new, &backup, first_node, &options)
+                {
                     report(&format!("hsmd: warning: {warning}"));
                 }
-                return next::print_start_steps("Created", &dir, Users::OfBackup);
+                return next::print_start_steps("Created", &dir.path, Users::OfBackup);
             }
 
-            match init::cluster_with(&dir, &new, &options)? {
-                Some(csr) => next::print_csr_steps(&dir, &csr),
-                None => next::print_start_steps("Created", &dir, Users::New),
+            match init::cluster_with(&dir.path, &new, &options)? {
+                Some(csr) => next::print_csr_steps(&dir.path, &csr),
+                None => next::print_start_steps("Created", &dir.path, Users::New),
             }
         }
         Command::Clone(arguments) => clone(arguments),
         Command::Bundle { dir, out, force } => {
             let policy = if force { OtherBundle::Replace } else { OtherBundle::Keep };
-            bundle(&dir, &out, policy)
+            bundle(&dir.path, &out.path, policy)
         }
         Command::Initialize { dir, signed_cert, trust_anchor, member } => {
             let signed = match (signed_cert, trust_anchor, member) {
@@ -179,8 +176,8 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                 // clap requires `--member` if the certificates are not given.
                 (_, _, member) => SignedCertificates::by_member(&member.unwrap_or_default()),
             };
-            initialize(&dir, &signed)?;
-            next::print_start_steps("Initialized", &dir, Users::of(&dir))
+            initialize(&dir.path, &signed)?;
+            next::print_start_steps("Initialized", &dir.path, Users::of(&dir.path))
         }
         Command::AddMember { dir, host, port, node_id, member } => {
             let mut new = NewMember::default();
@@ -188,9 +185,9 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             new.port = port;
             new.node_id = node_id;
             new.donor = member;
-            next::print_member_steps(&roster::add(&dir, &new)?)
+            next::print_member_steps(&roster::add(&dir.path, &new)?)
         }
-        Command::RemoveMember { dir, name } => next::print_removal_steps(&roster::remove(&dir, &name)?),
+        Command::RemoveMember { dir, name } => next::print_removal_steps(&roster::remove(&dir.path, &name)?),
     }
 }
 
@@ -204,9 +201,9 @@ fn clone(
     new.host = host;
     new.port = port;
 
-    let members = direct_clone::create(&source, &dir, &new)?;
-    next::print_start_steps("Created", &dir, Users::OfSource)?;
-    next::print_clone_steps(&source, &dir, &members)
+    let members = direct_clone::create(&source, &dir.path, &new)?;
+    next::print_start_steps("Created", &dir.path, Users::OfSource)?;
+    next::print_clone_steps(&source, &dir.path, &members)
 }
 
 /// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with

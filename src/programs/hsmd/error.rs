@@ -45,9 +45,7 @@ pub(super) enum HsmdError {
 
     #[error("{words}: not a fault\n{FAULTS}")]
     UnknownFault { words: String },
-    #[error("{word}: not part of a fault; a cluster's directory goes after an option: `{command}`")]
-    FaultBesideDirectory { word: String, command: String },
-    #[error("no cluster: pass --dir, or run this under `hsmd exec`")]
+    #[error("no cluster: name its directory before the fault, or run this under `hsmd exec`")]
     NoCluster,
     #[error("{0}: takes effect at once; --fired is for faults with a COUNT")]
     FaultWithoutCount(FaultSpec),

@@ -8,6 +8,7 @@ mod error;
 mod exec;
 mod fault;
 mod next;
+mod path_argument;
 mod rejections;
 mod script;
 mod service;
@@ -44,6 +45,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use self::error::HsmdError;
+use self::path_argument::{NewFile, PathArgument};
 use super::usage::{remove_value_tip, replace_tip};
 use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
@@ -136,9 +138,8 @@ enum Command {
     Backup {
         /// Data directory of the HSM
         dir: PathBuf,
-        /// File to create
-        #[arg(long)]
-        out: PathBuf,
+        #[command(flatten)]
+        out: PathArgument<NewFile>,
         /// Encryption key file, created if it does not exist [default: the backup's path plus .key]
         #[arg(long)]
         key_file: Option<PathBuf>,
@@ -213,7 +214,7 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
-        Command::Backup { dir, out, key_file } => write_backup(&dir, &out, key_file),
+        Command::Backup { dir, out, key_file } => write_backup(&dir, &out.path, key_file),
         Command::CheckBackup { file, key_file } => check_backup(&file, key_file.as_deref()),
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
@@ -221,7 +222,7 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
-        Command::Fault(fault) => fault::run(fault),
+        Command::Fault(fault) => fault::run(&fault),
         Command::Audit { command: Some(command), .. } => audit::run(command),
         Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),

@@ -14,6 +14,7 @@ mod relatives;
 mod restoration;
 mod running;
 mod several_hosts;
+mod short_forms;
 pub(crate) mod storage_failures;
 mod unlock;
 pub(crate) mod zeroize;

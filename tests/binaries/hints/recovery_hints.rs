@@ -26,8 +26,7 @@ fn a_fault_reaches_a_lasting_cluster_by_the_advised_command() {
         ]
     };
 
-    let misplaced = ["hsmd fault cluster server 1 is down", "hsmd fault 'server 1 is down' cluster"];
-    for line in with_directive("server 1 is down").iter().map(String::as_str).chain(misplaced) {
+    for line in &with_directive("server 1 is down") {
         let log = beside(&cluster, line).stderr;
         cluster.play("").with_code(0);
 

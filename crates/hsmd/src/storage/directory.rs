@@ -158,6 +158,12 @@ pub fn present_hsm_directories(path: &Path) -> Vec<PathBuf> {
     }
 }
 
+/// Returns whether a path is a cluster's directory, even a damaged one, and not that of a single HSM.
+#[must_use]
+pub fn is_cluster_directory(path: &Path) -> bool {
+    present_hsm_directories(path).iter().any(|hsm| hsm != path && hsm.is_dir())
+}
+
 /// Returns the entries of a directory that are named `hsmN`, in numerical order.
 pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     let entries = fs::read_dir(path).map_err(|source| match source.kind() {
@@ -170,7 +176,8 @@ pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, Director
 }
 
 /// Returns the N of a directory name `hsmN`.
-pub(crate) fn member_number(name: &str) -> Option<u32> {
+#[must_use]
+pub fn member_number(name: &str) -> Option<u32> {
     name.strip_prefix("hsm")?.parse().ok()
 }
 
