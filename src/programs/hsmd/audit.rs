@@ -3,12 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsm::audit::AuditHead;
+use hsm::audit::{AuditHead, Senders};
 use hsmd::auditing::line;
 use hsmd::auditing::log::{self, Log};
 use hsmd::auditing::segment::Segment;
+use hsmd::provisioning::member_list::ListedMember;
+use hsmd::storage::directory::is_cluster_directory;
 
 use super::error::HsmdError;
+use super::members::for_each_member;
 use super::{ignore_signals, print};
 
 #[derive(Subcommand)]
@@ -36,9 +39,29 @@ pub(super) enum Command {
 }
 
 pub(super) fn print_log(dir: &Path, json: bool) -> Result<(), HsmdError> {
+    if is_cluster_directory(dir) {
+        return for_each_member(dir, |member| print_member_log(member, json));
+    }
+
     let write = if json { line::write } else { ToString::to_string };
     let log = Log::open(dir)?;
     log.read(|record| print(&format!("{}\n", write(record))))?;
+    Ok(())
+}
+
+/// Prints the log of one member of a cluster. Each record also names that member and, if it is known, the sender.
+fn print_member_log(member: &ListedMember, json: bool) -> Result<(), HsmdError> {
+    let hsm = member.name();
+    let mut senders = Senders::default();
+    Log::open(&member.directory)?.read(|record| {
+        let sender = senders.follow(record).map(|(user_type, name)| format!("{user_type} {name}"));
+        let text = match sender {
+            _ if json => line::write_with_origin(record, &hsm, sender.as_deref()),
+            Some(sender) => format!("{record}HSM : {hsm}\nSender : {}\n", sender.escape_default()),
+            None => format!("{record}HSM : {hsm}\n"),
+        };
+        print(&format!("{text}\n"))
+    })?;
     Ok(())
 }
 

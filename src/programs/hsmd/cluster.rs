@@ -21,7 +21,7 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
-use super::{ignore_signals, print, read_backup};
+use super::{backup, ignore_signals, print};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
 
@@ -146,7 +146,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             options.host = host;
 
             if let Some(file) = from_backup {
-                let mut backup = read_backup(&file, key_file.as_deref())?;
+                let mut backup = backup::read(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
                 if let Some(warning) =
                     restore::collision_warning(&dir.path, &new, &backup, first_node, &options)

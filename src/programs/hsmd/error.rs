@@ -12,6 +12,7 @@ use hsmd::provisioning::client_files::BundleError;
 use hsmd::provisioning::direct_clone::CloneError;
 use hsmd::provisioning::init::InitError;
 use hsmd::provisioning::initialize::InitializeError;
+use hsmd::provisioning::member_list::MemberDefect;
 use hsmd::provisioning::roster::RosterError;
 use hsmd::provisioning::unlock::UnlockError;
 use hsmd::provisioning::zeroize::ZeroizeError;
@@ -32,6 +33,17 @@ pub(super) enum HsmdError {
     NoBackupKey(ReadError),
     #[error("{path}: this backup {consequence}: {1}", path = .0.display(), consequence = .1.consequence())]
     DefectiveBackup(PathBuf, BackupDefect),
+    #[error("{path}: {1}", path = .0.display())]
+    DefectiveMember(PathBuf, BackupDefect),
+    #[error("{} and {} have different users, and the backup has those of the first; compareHSM shows the difference", .0.display(), .1.display())]
+    UsersDiffer(PathBuf, PathBuf),
+    #[error("no backup was written, because no member can be read")]
+    NoBackup,
+    #[error("not running: {}", .0.join(", "))]
+    NotRunning(Vec<String>),
+    /// The errors of a command that has gone on after each of them. They are reported one by one.
+    #[error("{} errors", .0.len())]
+    Several(Vec<Self>),
     #[error("not zeroized: that is not {hsm_id}")]
     NotConfirmed { hsm_id: String },
     #[error("{}: does not start where the previous file ends; name all files, oldest first", .0.display())]
@@ -79,6 +91,8 @@ pub(super) enum HsmdError {
     #[error(transparent)]
     Inject(#[from] InjectError),
     #[error(transparent)]
+    Member(#[from] MemberDefect),
+    #[error(transparent)]
     OnDemandBackup(#[from] OnDemandBackupError),
     #[error(transparent)]
     Roster(#[from] RosterError),
@@ -94,4 +108,13 @@ pub(super) enum HsmdError {
     Zeroize(#[from] ZeroizeError),
     #[error(transparent)]
     System(#[from] io::Error),
+}
+
+impl HsmdError {
+    /// Fails with all these errors, if there are any. An error that repeats the one before it is dropped, because a
+    /// closed standard output, for example, fails for every member alike.
+    pub(super) fn of_all(mut errors: Vec<Self>) -> Result<(), Self> {
+        errors.dedup_by_key(|error| error.to_string());
+        if errors.is_empty() { Ok(()) } else { Err(Self::Several(errors)) }
+    }
 }

@@ -1,17 +1,20 @@
 //! `hsmd`: the software HSM and its administration commands.
 
 mod audit;
+mod backup;
 mod child;
 mod cluster;
 mod daemon;
 mod error;
 mod exec;
 mod fault;
+mod members;
 mod next;
 mod path_argument;
 mod rejections;
 mod script;
 mod service;
+mod status;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -21,7 +24,7 @@ use std::net::SocketAddr;
 use std::panic;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use clap::error::{ContextKind, ErrorKind};
@@ -29,11 +32,10 @@ use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
 use daemon::Options;
 use hsm::Unlock;
 use hsmd::faults::FaultSpec;
-use hsmd::provisioning::backup::{self, Backup};
 use hsmd::provisioning::init::{self};
 use hsmd::provisioning::unlock;
 use hsmd::provisioning::zeroize::ZeroizeTarget;
-use hsmd::storage::directory::{FAMILY, KEY, MASTER, STORE};
+use hsmd::storage::directory::{FAMILY, KEY, MASTER, STORE, is_cluster_directory};
 use hsmd::storage::settings::HashCost;
 use monitoring::ready;
 use next::Users;
@@ -49,7 +51,6 @@ use self::path_argument::{NewFile, PathArgument};
 use super::usage::{remove_value_tip, replace_tip};
 use crate::console::{self, Stream};
 use crate::generate::{Artifact, ManualSection, generate};
-use crate::plural::counted;
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -126,6 +127,12 @@ enum Command {
         #[arg(long, value_name = "SECONDS", default_value_t = 60)]
         timeout: u64,
     },
+    /// Show which HSMs are running
+    #[command(after_help = status::LIMITS)]
+    Status {
+        /// Cluster directory, or the data directory of one HSM
+        dir: PathBuf,
+    },
     /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
     Service(service::ServiceArguments),
     /// Run a program, such as a test suite, against a test cluster
@@ -134,9 +141,9 @@ enum Command {
     /// Inject a fault into a running HSM, clear it, or check that it has fired
     #[command(after_help = fault::FAULTS)]
     Fault(fault::FaultArguments),
-    /// Write an encrypted backup of one HSM, running or stopped
+    /// Write an encrypted backup of a cluster or of one HSM, running or stopped
     Backup {
-        /// Data directory of the HSM
+        /// Cluster directory, or the data directory of one HSM
         dir: PathBuf,
         #[command(flatten)]
         out: PathArgument<NewFile>,
@@ -152,21 +159,21 @@ enum Command {
         #[arg(long)]
         key_file: Option<PathBuf>,
     },
-    /// Print the audit log of an HSM, running or stopped, and verify that no record is missing or altered
+    /// Print the audit log of each HSM, running or stopped, and verify that no record is missing or altered
     #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
     Audit {
         #[command(subcommand)]
         command: Option<audit::Command>,
-        /// Data directory of the HSM
+        /// Cluster directory, or the data directory of one HSM
         #[arg(required = true)]
         dir: Option<PathBuf>,
         /// Print one JSON object per line
         #[arg(long)]
         json: bool,
     },
-    /// Unlock a user who is locked out, on one HSM, running or stopped; resets no password; the audit log records it
+    /// Unlock a user who is locked out, on each HSM, running or stopped; resets no password; the audit log records it
     Unlock {
-        /// Data directory of the HSM
+        /// Cluster directory, or the data directory of one HSM
         dir: PathBuf,
         /// User type: CO, CU or PRECO
         user_type: String,
@@ -214,12 +221,13 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
-        Command::Backup { dir, out, key_file } => write_backup(&dir, &out.path, key_file),
-        Command::CheckBackup { file, key_file } => check_backup(&file, key_file.as_deref()),
+        Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file),
+        Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
         }
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
+        Command::Status { dir } => status::run(&dir),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::run(&fault),
@@ -277,9 +285,10 @@ fn start_log(format: LogFormat, level: LevelFilter) {
 
 /// Reports why the program failed. If standard error is closed, the message is lost.
 fn report(error: &HsmdError, format: LogFormat) {
-    match format {
-        LogFormat::Text => drop(writeln!(Stream::Error, "hsmd: {error}")),
-        LogFormat::Json => report_as_json(error),
+    match (error, format) {
+        (HsmdError::Several(errors), _) => errors.iter().for_each(|error| report(error, format)),
+        (_, LogFormat::Text) => drop(writeln!(Stream::Error, "hsmd: {error}")),
+        (_, LogFormat::Json) => report_as_json(error),
     }
 }
 
@@ -305,43 +314,6 @@ fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), H
     next::print_start_steps("Created", dir, Users::New)
 }
 
-fn write_backup(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(), HsmdError> {
-    let key_file = key_file.unwrap_or_else(|| backup::key_file(out));
-    let backup = Backup::of(dir)?;
-    // Write even a backup that cannot be restored, because it may become the last copy of a damaged HSM.
-    backup.write(out, &key_file)?;
-    print(&format!("Created {}\nIts key is in {}; keep the two apart\n", out.display(), key_file.display()))?;
-    backup.verify().map_err(|defect| HsmdError::DefectiveBackup(out.to_owned(), defect))
-}
-
-fn check_backup(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
-    let backup = read_backup(file, key_file)?;
-    // Reading accepts a backup with invalid certificates, so that its keys can still be restored.
-    backup.verify().map_err(|defect| HsmdError::DefectiveBackup(file.to_owned(), defect))?;
-
-    let (users, keys) = backup.hsm.counts();
-    let hsm = &backup.hsm.identity().hsm_id;
-    print(&format!(
-        "{}: backup of {hsm}, {}, {}\n",
-        file.display(),
-        counted(users, "user"),
-        counted(keys, "key")
-    ))
-}
-
-/// Reads a backup. If the backup exists but its key is not in the default place, the error suggests `--key-file`.
-fn read_backup(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
-    let default_key_file = backup::key_file(file);
-    Backup::read(file, key_file.unwrap_or(&default_key_file)).map_err(|error| match error {
-        backup::BackupError::Unreadable(key)
-            if key.path == default_key_file && key.is_missing() && file.exists() =>
-        {
-            HsmdError::NoBackupKey(key)
-        }
-        error => error.into(),
-    })
-}
-
 fn run(dir: &Path, options: Options) -> Result<(), HsmdError> {
     Ok(runtime()?.block_on(daemon::run(dir, options))?)
 }
@@ -355,9 +327,22 @@ fn runtime() -> Result<Runtime, HsmdError> {
 fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), HsmdError> {
     ignore_signals()?;
     let user = Unlock { user_type: UserType::parse(user_type), name };
-    unlock::unlock(dir, &user)?;
-    console::report("The password is unchanged: unlocking only resets the count of failed logins.");
-    print(&format!("Unlocked {} {}\n", user.user_type, user.name))
+    let note = Once::new();
+    let unlock_on = |hsm: &Path, place: &str| {
+        unlock::unlock(hsm, &user)?;
+        note.call_once(|| {
+            console::report("The password is unchanged: unlocking only resets the count of failed logins.");
+        });
+        print(&format!("Unlocked {} {}{place}\n", user.user_type, user.name))
+    };
+
+    if is_cluster_directory(dir) {
+        members::for_each_member(dir, |member| {
+            unlock_on(&member.directory, &format!(" on {}", member.name()))
+        })
+    } else {
+        unlock_on(dir, "")
+    }
 }
 
 fn zeroize(dir: &Path) -> Result<(), HsmdError> {

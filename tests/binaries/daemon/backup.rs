@@ -73,8 +73,6 @@ fn a_stopped_hsm_is_backed_up_and_a_corrupt_backup_is_refused() {
     run(&mut hsmd(&["backup", utf8(&cluster.path("hsm0")), "--out", utf8(&file)]), "").with_code(1);
     assert!(!key.exists());
     fs::rename(&aside, &key).unwrap();
-    let whole_cluster = run(&mut hsmd(&["backup", utf8(&cluster.path("")), "--out", "x"]), "").with_code(1);
-    assert!(whole_cluster.stderr.contains("name an HSM's directory in it"), "{}", whole_cluster.stderr);
     let assert_refused = || {
         let checked = run(&mut hsmd(&["check-backup", utf8(&file)]), "").with_code(1).stderr;
         assert!(checked.contains(utf8(&file)), "{checked}");

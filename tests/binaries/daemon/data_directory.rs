@@ -170,10 +170,10 @@ fn init_changes_no_existing_file_and_cleans_up_after_a_failure() {
     assert_eq!(contents(home.path()), before);
 }
 
-/// Asserts that `run` and `audit` refuse the directory without creating a file, and returns the error of `run`.
+/// Asserts that `run` and `audit` fail on the directory without creating a file, and returns the error of `run`.
 fn assert_refused(dir: &Path) -> String {
     let before = contents(dir);
-    let audit = failure(&["audit", utf8(dir)]);
+    let audit = run(&mut hsmd(&["audit", utf8(dir)]), "").with_code(1);
     assert!(audit.stderr.contains(utf8(dir)), "{}", audit.stderr);
     let error = failure(&["run", utf8(dir)]);
     assert!(error.stderr.contains(utf8(dir)), "{}", error.stderr);

@@ -17,4 +17,5 @@ mod several_hosts;
 mod short_forms;
 pub(crate) mod storage_failures;
 mod unlock;
+mod whole_cluster;
 pub(crate) mod zeroize;

@@ -105,6 +105,7 @@ const PROGRAMS: [Program; 6] = [
             &["cluster", "remove-member"],
             &["run"],
             &["wait"],
+            &["status"],
             &["service"],
             &["service", "backup"],
             &["exec"],

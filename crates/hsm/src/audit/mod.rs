@@ -5,6 +5,7 @@
 
 mod command;
 mod keys;
+mod senders;
 mod stored;
 mod text;
 
@@ -22,6 +23,7 @@ pub use crate::deprecated::{Broken, Tallied};
 pub(crate) use command::MAX_ADDRESSES;
 pub use command::{AuditedCommand, CommandCount};
 pub use keys::KeyField;
+pub use senders::Senders;
 pub use stored::{CountedRecord, KeyRecord};
 
 /// One audit record, with the fields of AWS's log.

@@ -54,9 +54,26 @@ struct UnauthenticatedCommands {
 /// Serializes a record. The line is ASCII, whatever characters a client put in a user name.
 #[must_use]
 pub fn write(record: &AuditRecord) -> String {
+    to_ascii_json(&line_of(record))
+}
+
+/// Like [`write()`], with the further fields `hsm` and `sender`. Such a line is for display, and [`read`] rejects it.
+#[must_use]
+pub fn write_with_origin(record: &AuditRecord, hsm: &str, sender: Option<&str>) -> String {
+    #[derive(Serialize)]
+    struct WithOrigin<'a> {
+        hsm: &'a str,
+        sender: Option<&'a str>,
+        #[serde(flatten)]
+        line: Line,
+    }
+    to_ascii_json(&WithOrigin { hsm, sender, line: line_of(record) })
+}
+
+fn line_of(record: &AuditRecord) -> Line {
     let user = record.user.as_ref();
     let (private_key, public_key) = record.handles().map(|(private, public)| (private.0, public.0)).unzip();
-    let line = Line {
+    Line {
         sequence: record.sequence,
         time: record.clock(),
         usecs: record.time,
@@ -75,8 +92,7 @@ pub fn write(record: &AuditRecord) -> String {
             UnauthenticatedCommands { count, from: addresses, others }
         }),
         previous: HEXLOWER.encode(&record.previous),
-    };
-    to_ascii_json(&line)
+    }
 }
 
 const SUCCESS: &str = "HSM Return: SUCCESS";

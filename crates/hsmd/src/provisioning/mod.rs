@@ -6,7 +6,8 @@
 //! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
 //!   [`direct_clone`] does both in one step, and [`restore`] adds the checks that a backup file needs.
 //! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
-//!   [`server_lists`] then updates the client configurations in that directory.
+//!   [`server_lists`] then updates the client configurations in that directory. [`member_list`] lists the members, even
+//!   if some are damaged.
 //! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of a [`donor`], which
 //!   is another member of its cluster.
 //! * [`unlock`](mod@unlock) unlocks a user.
@@ -24,6 +25,7 @@ pub mod init;
 pub mod initialize;
 mod local_hsms;
 pub mod member;
+pub mod member_list;
 pub mod pki;
 mod placement;
 pub mod rejoin;

@@ -1,0 +1,174 @@
+//! `backup`, `status`, `unlock` and `audit` take a cluster's directory, even if part of the cluster is broken.
+
+use serde_json::Value;
+use testutils::cluster::Cluster;
+use testutils::slot::unused_ports;
+use testutils::socket::listen;
+
+use super::clone::{beside, change_keys_on};
+use crate::hints::followed_hints::between;
+
+const LOGIN: &str = "loginHSM CO admin password1";
+
+/// Backs up the cluster. Returns the chosen member, what the backup has, and standard error.
+#[track_caller]
+fn back_up(cluster: &Cluster, code: i32) -> [String; 3] {
+    let ended = beside(cluster, "rm -f backup; hsmd backup cluster backup").with_code(code);
+    let checked = beside(cluster, "hsmd check-backup backup").with_code(0).stdout;
+    [between(&ended.stdout, "backup of cluster/", "\n"), between(&checked, ", ", "\n"), &ended.stderr]
+        .map(str::to_owned)
+}
+
+/// Returns the rows that `hsmd status` prints, with single blanks.
+#[track_caller]
+fn status(home: &Cluster, directory: &str, code: i32) -> Vec<String> {
+    let table = beside(home, &format!("hsmd status {directory}")).with_code(code).stdout;
+    table.lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+}
+
+#[test]
+fn a_backup_prefers_a_running_member_and_is_written_even_if_the_members_differ() {
+    let mut cluster = Cluster::populated(2);
+    assert_eq!(back_up(&cluster, 0), ["hsm0", "5 users, 1 key", ""]);
+
+    change_keys_on(&cluster, 1, "genSymKey -t 31 -s 32 -l late");
+    assert!(back_up(&cluster, 0)[2].contains("warning: cluster/hsm1 has new, changed or deleted keys"));
+
+    cluster.apply(&[LOGIN, "server 1", "createUser CU dave password1"]);
+    assert!(back_up(&cluster, 1)[2].contains("cluster/hsm0 and cluster/hsm1 have different users"));
+
+    cluster.stop(0);
+    let warning = "hsmd: warning: cluster/hsm0 is stopped, and has other users than the backup\n";
+    assert_eq!(back_up(&cluster, 0), ["hsm1", "6 users, 2 keys", warning]);
+
+    cluster.stop(1);
+    assert!(back_up(&cluster, 1)[2].contains("have different users"));
+}
+
+#[test]
+fn a_backup_is_that_of_the_least_damaged_member() {
+    let mut cluster = Cluster::populated(2);
+    cluster.stop(1);
+    beside(&cluster, "cp cluster/hsm1/master.key cluster/hsm0").with_code(0);
+    let [chosen, _, log] = back_up(&cluster, 1);
+    assert!(chosen == "hsm1" && log.contains("cluster/hsm0: the HSM's hsm.redb has keys"), "{log}");
+
+    let ended = beside(&cluster, "echo > cluster/hsm1/cluster.crt; hsmd backup cluster second").with_code(1);
+    assert!(ended.stdout.contains("backup of cluster/hsm1") && ended.stderr.contains("needs a repair"));
+
+    let log = beside(&cluster, "rm cluster/hsm?/master.key; hsmd backup cluster third").with_code(1).stderr;
+    assert!(log.contains("no backup was written"), "{log}");
+}
+
+#[test]
+fn a_broken_member_is_named_and_the_others_are_served() {
+    for (damage, broken, state) in [
+        ("rm -r cluster/hsm0", 0, "missing"),
+        ("rm -r cluster/hsm2", 2, "missing"),
+        ("echo > cluster/hsm0/hsmd.json", 0, "stopped, and its settings are damaged"),
+        (
+            "hsmd cluster clone cluster dr; rm -r cluster/hsm0; mv dr/hsm0 cluster",
+            0,
+            "replaced by another cluster's HSM",
+        ),
+    ] {
+        let cluster = Cluster::new(3);
+        beside(&cluster, damage).with_code(0);
+        let name = format!("hsm{broken}");
+
+        let row = format!("{name} {broken} {}:{} {state}", cluster.address(broken), cluster.port);
+        assert_eq!(status(&cluster, "cluster", 1)[broken as usize], row);
+        let [chosen, _, log] = back_up(&cluster, 1);
+        assert!(chosen != name && log.contains(&name), "{damage}: {log}");
+        for (command, line) in [("audit cluster", "HSM : "), ("unlock cluster PRECO admin", "Unlocked")] {
+            let ended = beside(&cluster, &format!("hsmd {command}")).with_code(1);
+            assert_eq!(ended.stdout.matches(line).count(), 2, "{damage}: {}", ended.stdout);
+            assert!(
+                ended.stderr.contains(&name) && !ended.stdout.contains(&name),
+                "{damage}: {}",
+                ended.stderr
+            );
+        }
+    }
+}
+
+#[test]
+fn the_status_tells_a_stopped_hsm_from_one_whose_address_is_taken() {
+    let mut cluster = Cluster::running(2);
+    let [first, second] = cluster.names();
+    assert_eq!(
+        status(&cluster, "cluster", 0),
+        [format!("hsm0 0 {first}:2225 running"), format!("hsm1 1 {second}:2225 running")]
+    );
+    cluster.stop(1);
+    assert_eq!(status(&cluster, "cluster/hsm1", 1), [format!("hsm1 1 {second}:2225 stopped")]);
+
+    let port = unused_ports(3);
+    let shared = format!(
+        "hsmd cluster init shared --host localhost --port {port}; hsmd cluster remove-member shared hsm1"
+    );
+    beside(&cluster, &shared).with_code(0);
+    let _other = listen(("127.0.0.1", port + 2));
+    assert_eq!(
+        status(&cluster, "shared", 1),
+        [
+            format!("hsm0 0 localhost:{port} stopped"),
+            format!("hsm2 2 localhost:{} stopped, but its address is in use", port + 2)
+        ]
+    );
+}
+
+#[test]
+fn a_user_is_unlocked_on_running_and_stopped_members() {
+    let mut cluster = Cluster::populated(2);
+    cluster.play(&"loginHSM CO admin wrongpassword\n".repeat(5));
+    cluster.play(&format!("{LOGIN}\n")).with_code(1);
+    cluster.stop(0);
+
+    let printed = beside(&cluster, "hsmd unlock cluster CO admin").with_code(0).stdout;
+
+    assert_eq!(printed, "Unlocked CO admin on hsm0\nUnlocked CO admin on hsm1\n");
+    cluster.start(0);
+    cluster.apply(&[LOGIN]);
+    beside(&cluster, "hsmd unlock cluster CO nobody").with_code(1);
+}
+
+#[test]
+fn the_audit_log_names_each_hsm_and_no_sender_for_a_command_before_the_login() {
+    let cluster = Cluster::activated(2);
+    let daemon = cluster.run();
+    let lines = "-c 'deleteUser CU x' -c 'deleteUser CU x' -c 'loginHSM CO admin officer123' -c 'createUser CU x password1'";
+    beside(
+        &cluster,
+        &format!("cloudhsm_mgmt_util cluster/cloudhsm_mgmt_util.cfg --yes --on-error continue {lines}"),
+    );
+    // An HSM that stops records the commands that it has counted.
+    daemon.signal("-TERM");
+    daemon.end().with_code(0);
+
+    let log = beside(&cluster, "hsmd audit cluster --json").with_code(0).stdout;
+    let records = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let origins: Vec<_> =
+        records.filter(|it| it["user"] == "x").map(|it| format!("{} {}", it["hsm"], it["sender"])).collect();
+    let expected =
+        ["hsm0", "hsm1"].map(|hsm| ["null", "\"CO admin\"", "null"].map(|it| format!("{hsm:?} {it}")));
+    assert_eq!(origins, expected.concat());
+
+    let text = beside(&cluster, "hsmd audit cluster").with_code(0).stdout;
+    assert!(text.contains("CN_CRYPTO_USER (1)\nHSM : hsm1\nSender : CO admin\n\n"), "{text}");
+    let single =
+        beside(&cluster, "hsmd audit cluster/hsm0; hsmd audit --json cluster/hsm0").with_code(0).stdout;
+    assert!(!single.contains("ender") && !single.contains("hsm0"), "{single}");
+}
+
+#[test]
+fn erasing_and_exporting_need_the_directory_of_one_hsm() {
+    let cluster = Cluster::new(1);
+    beside(&cluster, "hsmd audit export cluster/hsm0 log").with_code(0);
+    for line in
+        ["zeroize cluster", "audit export cluster new", "audit prune cluster log", "audit verify cluster"]
+    {
+        let log = beside(&cluster, &format!("hsmd {line}")).with_code(1).stderr;
+        assert!(log.contains("a cluster's directory"), "{line}: {log}");
+    }
+}
