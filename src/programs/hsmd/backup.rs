@@ -116,8 +116,17 @@ pub(super) fn check(file: &Path, key_file: Option<&Path>) -> Result<(), HsmdErro
     ))
 }
 
+/// Reads a backup, and warns if the HSMs that are restored from it will not start.
+pub(super) fn read_to_restore(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
+    let backup = read(file, key_file)?;
+    if let Err(defect) = backup.verify() {
+        report(&format!("hsmd: warning: {}", HsmdError::DefectiveBackup(file.to_owned(), defect)));
+    }
+    Ok(backup)
+}
+
 /// Reads a backup. If the backup exists but its key is not in the default place, the error suggests `--key-file`.
-pub(super) fn read(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
+fn read(file: &Path, key_file: Option<&Path>) -> Result<Backup, HsmdError> {
     let default_key_file = backup::key_file(file);
     Backup::read(file, key_file.unwrap_or(&default_key_file)).map_err(|error| match error {
         backup::BackupError::Unreadable(key)

@@ -146,7 +146,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             options.host = host;
 
             if let Some(file) = from_backup {
-                let mut backup = backup::read(&file, key_file.as_deref())?;
+                let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
                 if let Some(warning) =
                     restore::collision_warning(&dir.path, &new, &backup, first_node, &options)

@@ -13,6 +13,7 @@ use hsmd::provisioning::direct_clone::CloneError;
 use hsmd::provisioning::init::InitError;
 use hsmd::provisioning::initialize::InitializeError;
 use hsmd::provisioning::member_list::MemberDefect;
+use hsmd::provisioning::restore::RestoreError;
 use hsmd::provisioning::roster::RosterError;
 use hsmd::provisioning::unlock::UnlockError;
 use hsmd::provisioning::zeroize::ZeroizeError;
@@ -39,6 +40,12 @@ pub(super) enum HsmdError {
     UsersDiffer(PathBuf, PathBuf),
     #[error("no backup was written, because no member can be read")]
     NoBackup,
+    #[error(
+        "{}: not restored, because the cluster there may have later keys, audit logs and the CA's private key\n\
+         To replace that cluster, stop it, and then run:\n{commands}",
+        dir.display()
+    )]
+    ClusterInTheWay { dir: PathBuf, commands: String },
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     /// The errors of a command that has gone on after each of them. They are reported one by one.
@@ -94,6 +101,8 @@ pub(super) enum HsmdError {
     Member(#[from] MemberDefect),
     #[error(transparent)]
     OnDemandBackup(#[from] OnDemandBackupError),
+    #[error(transparent)]
+    Restore(#[from] RestoreError),
     #[error(transparent)]
     Roster(#[from] RosterError),
     #[error(transparent)]

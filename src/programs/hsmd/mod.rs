@@ -12,13 +12,13 @@ mod members;
 mod next;
 mod path_argument;
 mod rejections;
+mod restore;
 mod script;
 mod service;
 mod status;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::fs;
 use std::io::{Write, stdin};
 use std::net::SocketAddr;
 use std::panic;
@@ -26,6 +26,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Once};
 use std::time::Duration;
+use std::{env, fs};
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
@@ -151,6 +152,8 @@ enum Command {
         #[arg(long)]
         key_file: Option<PathBuf>,
     },
+    /// Bring a cluster back from its backup, with as many HSMs at the same addresses
+    Restore(restore::RestoreArguments),
     /// Verify a backup without restoring it
     CheckBackup {
         /// Backup file
@@ -222,6 +225,7 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
         Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file),
+        Command::Restore(arguments) => restore::run(&arguments),
         Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
         Command::Run { dir, listen, metrics, faults, no_replication } => {
             run(&dir, Options { listen, metrics, faults, no_replication })
@@ -238,15 +242,17 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     }
 }
 
-/// Corrects the tip in clap's usage error. There is no `hsmd clone` and no `restore`, so the tip names the commands
-/// that do their job.
+/// Corrects the tip in clap's usage error. If a command lacks the word `cluster`, or has that word but should not, the
+/// tip shows the right form.
 fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
-    const CLONE: &str = "to clone a cluster, run `hsmd cluster clone SOURCE --dir DIR`";
-    const RESTORE: &str = "to restore a cluster, run `hsmd cluster init --dir DIR --from-backup FILE`";
+    const CLONE: &str = "to clone a cluster, run `hsmd cluster clone SOURCE DIR`";
+    const WITHOUT_CLUSTER: &str =
+        "omit the word cluster: `hsmd backup DIR FILE`, `hsmd restore DIR FILE`, `hsmd status DIR`";
 
+    let follows_cluster = env::args_os().any(|word| word == "cluster");
     match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {
         Some("clone") => replace_tip(&mut usage, CLONE),
-        Some("restore") => replace_tip(&mut usage, RESTORE),
+        Some("backup" | "restore" | "status") if follows_cluster => replace_tip(&mut usage, WITHOUT_CLUSTER),
         _ => remove_value_tip(&mut usage),
     }
     usage

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use files::config::Config;
 use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::restore::Restoration;
 use hsmd::provisioning::roster::MembershipChange;
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG, hsm_directories, read_settings};
 use protocol::device::Member;
@@ -65,9 +66,7 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
 
 /// Prints where a new clone's HSMs are, and how to use them together with the source.
 pub(super) fn print_clone_steps(source: &Path, clone: &Path, members: &[Member]) -> Result<(), HsmdError> {
-    let describe =
-        |member: &Member| format!("  node ID {} at {}:{}\n", member.node_id, member.hostname, member.port);
-    let hsms: String = members.iter().map(describe).collect();
+    let hsms = describe_members(members);
     let source_config = if temporary_sockets(source).is_some() {
         // The configuration in the directory of a cluster of `hsmd exec` lacks the ports on which its HSMs listen.
         "\"$CLOUDHSM_CONSOLE_CONFIG\"".to_owned()
@@ -80,6 +79,27 @@ pub(super) fn print_clone_steps(source: &Path, clone: &Path, members: &[Member])
          While both clusters run:  cloudhsm_mgmt_util {source_config} {}\n",
         shell_argument(clone.join(CONFIG))
     ))
+}
+
+/// Prints how to start a restored cluster, where its HSMs are, and what the backup did not have.
+pub(super) fn print_restoration_steps(dir: &Path, restored: &Restoration) -> Result<(), HsmdError> {
+    print_start_steps("Restored", dir, Users::OfBackup)?;
+    print(&format!("The restored HSMs:\n{}", describe_members(&restored.members)))?;
+    for relative in &restored.relatives_at_same_addresses {
+        print(&format!(
+            "{} has the same addresses, so run only one of the two clusters.\n",
+            relative.display()
+        ))?;
+    }
+    print(
+        "The CA's private key is not restored, because no backup has it; keep yours to renew the certificates.\n",
+    )
+}
+
+fn describe_members(members: &[Member]) -> String {
+    let describe =
+        |member: &Member| format!("  node ID {} at {}:{}\n", member.node_id, member.hostname, member.port);
+    members.iter().map(describe).collect()
 }
 
 /// Returns the console's configuration for the directory of a cluster or of an HSM, if there is one.

@@ -12,6 +12,7 @@ pub(crate) mod metrics;
 mod notify;
 mod relatives;
 mod restoration;
+mod restore;
 mod running;
 mod several_hosts;
 mod short_forms;

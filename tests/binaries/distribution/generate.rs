@@ -111,6 +111,7 @@ const PROGRAMS: [Program; 6] = [
             &["exec"],
             &["fault"],
             &["backup"],
+            &["restore"],
             &["check-backup"],
             &["audit"],
             &["audit", "export"],

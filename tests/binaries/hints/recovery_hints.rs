@@ -71,24 +71,14 @@ fn no_tip_turns_an_unknown_option_into_a_file() {
 
 #[test]
 fn a_guessed_subcommand_leads_to_a_clone() {
-    for guess in ["clone", "restore", "cluster restore"] {
-        let home = Cluster::new(1);
-        beside(&home, "hsmd cluster init --dir SOURCE").with_code(0);
-        let is_restored = guess.ends_with("restore");
-        if is_restored {
-            beside(&home, "hsmd backup SOURCE/hsm0 --out FILE").with_code(0);
-        }
+    let home = Cluster::new(1);
+    let log = beside(&home, "hsmd cluster init SOURCE; hsmd clone SOURCE").with_code(2).stderr;
+    beside(&home, &format!("{}; cmp DIR/customerCA.crt SOURCE/customerCA.crt", between(&log, "`", "`")))
+        .with_code(0);
 
-        let log = beside(&home, &format!("hsmd {guess} FILE")).with_code(2).stderr;
-        let advised = log.split('`').skip(1).step_by(2).collect::<Vec<_>>().join("; ");
-        let script = format!(
-            "({advised}) >&2; cmp DIR/customerCA.crt SOURCE/customerCA.crt; cat DIR/cloudhsm_mgmt_util.cfg"
-        );
-        let created = beside(&home, &script).with_code(0);
-
-        // Only a restored cluster takes the addresses of its source.
-        assert_eq!(created.stdout.contains("127.0.1.1"), is_restored, "{guess}: {}", created.stdout);
-        assert_eq!(created.stderr.contains("the source cluster also has"), is_restored, "{}", created.stderr);
+    for command in ["backup", "restore", "status"] {
+        let log = beside(&home, &format!("hsmd cluster {command} SOURCE")).with_code(2).stderr;
+        assert!(log.contains(&format!("`hsmd {command} DIR")), "{log}");
     }
 }
 

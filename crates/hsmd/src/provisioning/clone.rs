@@ -3,12 +3,13 @@
 //! The new cluster is a *clone* of the source cluster. A cluster and its clones form a *clone family*, within which
 //! users and keys can be copied.
 
+use std::net::SocketAddr;
 use std::path::Path;
 
 use super::backup::{Backup, SHARED};
 use super::client_ca;
 use super::client_files::write_configs;
-use super::init::{InitError, MAX_NODES, NewCluster, Options, identity, members};
+use super::init::{InitError, MAX_NODES, Names, NewCluster, Options, identity, members};
 use super::pki::{Hardware, ManufacturerPki};
 use crate::engine::clock::Clock;
 use crate::storage::directory::{CA, HARDWARE, HARDWARE_SIGNED, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE};
@@ -101,14 +102,33 @@ fn create_clone(
 
     let mut members = members(new, options)?;
     members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first_id));
-    let hsms = members.iter().map(|member| identity(new.names, member.node_id));
+    write_cluster(
+        dir,
+        backup,
+        &members,
+        |member| options.listen_address(member),
+        new.names,
+        options.durability,
+    )
+}
+
+/// Writes the directory of a cluster with these members, each of which gets the backup's users and keys.
+pub(super) fn write_cluster(
+    dir: &Path,
+    backup: &Backup,
+    members: &[Member],
+    listen_address: impl Fn(&Member) -> Result<SocketAddr, InitError>,
+    names: Names,
+    durability: Durability,
+) -> Result<(), InitError> {
+    let hsms = members.iter().map(|member| identity(names, member.node_id));
     let hsms: Vec<Identity> = hsms.collect::<Result<_, _>>()?;
     let manufacturer = certify(&hsms, backup)?;
 
-    create_directory_as(options.durability, dir, |staging, destination| {
+    create_directory_as(durability, dir, |staging, destination| {
         let ca = backup.files.get(CA).map(|ca| ca.as_slice());
         write(&staging.join(CA), ca.unwrap_or_default())?;
-        write_configs(staging, &members, destination)?;
+        write_configs(staging, members, destination)?;
 
         for (number, ((member, identity), hardware)) in
             members.iter().zip(hsms).zip(&manufacturer.hardware).enumerate()
@@ -116,8 +136,8 @@ fn create_clone(
             let name = format!("hsm{number}");
             let directory = staging.join(&name);
             create_subdirectory(&directory)?;
-            let listen = options.listen_address(member)?;
-            let members = members.clone();
+            let listen = listen_address(member)?;
+            let members = members.to_vec();
             let settings = Settings { listen, members, ..backup.settings.clone() };
             write_files(&directory, &settings, backup, &manufacturer, hardware)?;
             create_store(&directory, backup, |source| source.clone_as(identity))?;

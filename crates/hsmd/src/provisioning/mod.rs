@@ -4,7 +4,7 @@
 //! * [`init`] creates clusters, with the keys and certificates of [`pki`].
 //! * [`initialize`](mod@initialize) installs the certificate that the owner's CA issued from a CSR.
 //! * [`backup`] saves a whole HSM, and [`clone`](mod@clone) creates a cluster from a backup.
-//!   [`direct_clone`] does both in one step, and [`restore`] adds the checks that a backup file needs.
+//!   [`direct_clone`] does both in one step, and [`restore`] brings a cluster back at its own addresses.
 //! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
 //!   [`server_lists`] then updates the client configurations in that directory. [`member_list`] lists the members, even
 //!   if some are damaged.

@@ -12,7 +12,7 @@ use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
-use super::init::{InitError, MAX_NODES, Names, Options, identity};
+use super::init::{InitError, MAX_NODES, Names, Options, identity, listen_address};
 use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::relatives::warn_of_taken_node_id;
@@ -382,13 +382,19 @@ fn assign_address(
         return Err(RosterError::AddressTaken(member));
     }
 
-    // Without a `host`, `listen_address` returns the member's own address. With a `host`, it returns a loopback or
-    // wildcard address.
-    let binds_own_address = has_own_addresses && member.hostname.parse::<Ipv4Addr>().is_ok();
-    let options =
-        Options { host: (!binds_own_address).then(|| member.hostname.clone()), ..Options::default() };
-    let listen = options.listen_address(&member)?;
+    let listen =
+        if has_own_addresses { own_listen_address(&member) } else { shared_listen_address(&member) }?;
     Ok((member, listen))
+}
+
+/// Returns where a member listens if each HSM binds its own address. A member with a host name cannot do that.
+pub(super) fn own_listen_address(member: &Member) -> Result<SocketAddr, InitError> {
+    listen_address(member).or_else(|_| shared_listen_address(member))
+}
+
+/// Returns where a member listens in a cluster of `--host`: on the loopback, or on all interfaces.
+pub(super) fn shared_listen_address(member: &Member) -> Result<SocketAddr, InitError> {
+    Options { host: Some(member.hostname.clone()), ..Options::default() }.listen_address(member)
 }
 
 #[cfg(test)]

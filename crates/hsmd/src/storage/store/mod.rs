@@ -86,8 +86,7 @@ pub enum StoreError {
 }
 
 /// The advice for a store that cannot be recovered.
-const RESTORE: &str =
-    "copy the whole directory back, or make new HSMs from a backup with `hsmd cluster init --from-backup`";
+const RESTORE: &str = "copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
 
 /// The number of decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;

@@ -1,0 +1,73 @@
+//! `hsmd restore`: brings a cluster back from its backup, at the same addresses.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use files::shell_argument;
+use hsmd::provisioning::restore::restore;
+use hsmd::storage::directory::present_hsm_directories;
+
+use super::error::HsmdError;
+use super::next;
+use super::path_argument::check_new_path;
+use super::{backup, ignore_signals};
+
+#[derive(clap::Args)]
+#[command(
+    after_help = "For another number of HSMs or other addresses, use `hsmd cluster init DIR --from-backup FILE`."
+)]
+pub(super) struct RestoreArguments {
+    /// Directory to create
+    #[arg(value_parser = PathBufValueParser::new().try_map(check_new_path))]
+    dir: PathBuf,
+    /// Backup file
+    file: PathBuf,
+    /// Encryption key file [default: the backup's path plus .key]
+    #[arg(long)]
+    key_file: Option<PathBuf>,
+}
+
+pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
+    // Read the backup first, so that nobody is told to stop a cluster for a backup that cannot be restored.
+    let backup = backup::read_to_restore(&arguments.file, arguments.key_file.as_deref())?;
+    let dir = target_of(&arguments.dir);
+    if !present_hsm_directories(&dir).is_empty() {
+        return Err(arguments.cluster_in_the_way(&dir.canonicalize()?));
+    }
+
+    ignore_signals()?;
+    next::print_restoration_steps(&dir, &restore(&dir, &backup)?)
+}
+
+/// Follows a symbolic link, such as systemd's `/var/lib/hsmd`, even if its target has just been moved away.
+fn target_of(dir: &Path) -> PathBuf {
+    // `components` removes a final slash, with which the path would not name the link itself.
+    let dir = dir.components().as_path();
+    fs::read_link(dir).map_or_else(|_| dir.to_owned(), |target| dir.with_file_name(target))
+}
+
+impl RestoreArguments {
+    /// Returns the error that says how to replace a cluster. `cluster` is a resolved path, so that the advised `mv`
+    /// moves the directory, and not a link to it.
+    fn cluster_in_the_way(&self, cluster: &Path) -> HsmdError {
+        let mut names = (1..u32::MAX).map(|number| cluster.with_added_extension(format!("old{number}")));
+        let unused = names.find(|name| name.symlink_metadata().is_err()).unwrap_or_default();
+        // A backup or a key in the cluster's directory moves with that directory.
+        let after_move = |file: &Path| match file.canonicalize().unwrap_or_default().strip_prefix(cluster) {
+            Ok(inside) => shell_argument(unused.join(inside)),
+            Err(_) => shell_argument(file),
+        };
+
+        let cluster = shell_argument(cluster);
+        let mut commands = format!(
+            "  mv {cluster} {}\n  hsmd restore {cluster} {}",
+            shell_argument(&unused),
+            after_move(&self.file)
+        );
+        if let Some(key_file) = &self.key_file {
+            commands.push_str(&format!(" --key-file {}", after_move(key_file)));
+        }
+        HsmdError::ClusterInTheWay { dir: self.dir.clone(), commands }
+    }
+}

@@ -1,0 +1,74 @@
+//! `hsmd restore` brings a cluster back at its own addresses, and replaces nothing.
+
+use hsmd::storage::directory::read_settings;
+use testutils::cluster::{Cluster, unused_net};
+use testutils::slot::unused_ports;
+
+use super::clone::{beside, members};
+
+#[test]
+fn the_restored_hsms_have_the_backups_addresses_and_new_node_ids() {
+    let (net, _) = unused_net();
+    let port = unused_ports(3);
+    for addresses in [&format!("--net {net}.0"), "--host localhost", "--host hsm.example", "--host 10.0.2.1"]
+    {
+        let home = Cluster::new(1);
+        let script = format!(
+            "hsmd cluster init prod {addresses} --port {port}; hsmd cluster remove-member prod hsm1
+             hsmd backup prod backup; hsmd cluster clone prod dr; hsmd restore new backup"
+        );
+        let ended = beside(&home, &script).with_code(0);
+
+        assert_eq!(ended.stderr, "");
+        assert!(ended.stdout.contains("\nprod has the same") && !ended.stdout.contains("dr has the same"));
+        let earlier = members(&home, "prod");
+        assert_eq!(
+            members(&home, "new"),
+            [format!("5{}", &earlier[0][1..]), format!("6{}", &earlier[1][1..])]
+        );
+        let listen = |hsm: &str| read_settings(&home.path("..").join(hsm)).unwrap().listen;
+        assert_eq!(["new/hsm0", "new/hsm1"].map(listen), ["prod/hsm0", "prod/hsm2"].map(listen));
+    }
+}
+
+#[test]
+fn the_printed_steps_replace_a_cluster_behind_a_link_and_keep_its_files() {
+    const BACKUP: &str = "link/backup --key-file 'link/its key'";
+    let mut cluster = Cluster::populated(1);
+    beside(&cluster, &format!("ln -s cluster link; mkdir cluster.old1; hsmd backup link {BACKUP}"))
+        .with_code(0);
+    cluster.apply(&["loginHSM CO admin password1", "changePswd CU alice changed123"]);
+    let log = beside(&cluster, &format!("hsmd restore new {BACKUP}")).with_code(1).stderr;
+    assert!(log.contains("is in use") && !cluster.path("../new").exists(), "{log}");
+
+    let log = beside(&cluster, &format!("hsmd restore link {BACKUP}")).with_code(1).stderr;
+    cluster.stop(0);
+    let restored = beside(&cluster, log.split_once("stop it, and then run:").unwrap().1).with_code(0);
+
+    assert_eq!(restored.stderr, "");
+    assert!(restored.stdout.contains("private key is not restored"), "{}", restored.stdout);
+    assert!(cluster.path("../cluster.old2/owner/customerCA.key").exists());
+    cluster.start(0);
+    cluster.apply(&["loginHSM CU alice password1", "getKeyInfo 6"]);
+    assert!(beside(&cluster, "hsmd status link").with_code(0).stdout.contains("running"));
+}
+
+#[test]
+fn only_an_absent_or_empty_directory_is_filled() {
+    let home = Cluster::new(1);
+    beside(&home, "hsmd backup cluster backup; mkdir empty full; touch full/file; ln -s gone link")
+        .with_code(0);
+    for (directory, code) in [("empty", 0), ("link/", 0), ("full", 1), ("cluster/hsm1", 2)] {
+        beside(&home, &format!("hsmd restore {directory} backup")).with_code(code);
+        assert_eq!(home.path(&format!("../{directory}/hsm0")).exists(), code == 0, "{directory}");
+    }
+}
+
+#[test]
+fn a_backup_with_an_invalid_certificate_is_restored_with_a_warning() {
+    let home = Cluster::new(1);
+    beside(&home, "echo > cluster/hsm0/customerCA.crt; hsmd backup cluster backup").with_code(1);
+    for line in ["hsmd restore one backup", "hsmd cluster init two --from-backup backup"] {
+        assert!(beside(&home, line).with_code(0).stderr.contains("needs a repair"), "{line}");
+    }
+}
