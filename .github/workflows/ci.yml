@@ -45,7 +45,7 @@ jobs:
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
       - run: cloudhsm_mgmt_util check --strict --dev 2 examples/runbook.transcript
       - run: |
-          hsmd cluster init --nodes 3 --dir /tmp/cluster --host 127.0.0.1 --port 22250
+          hsmd cluster init /tmp/cluster --nodes 3 --host 127.0.0.1 --port 22250
           hsmd run /tmp/cluster &
           hsmd wait /tmp/cluster
           cloudhsm_mgmt_util /tmp/cluster/cloudhsm_mgmt_util.cfg < examples/first_session.txt

@@ -60,7 +60,7 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
 }
 
 /// Says how a locked user can be unlocked. A CO does that by changing the password. If no CO can, the owner of each
-/// HSM has to run `hsmd unlock` on the HSM's directory.
+/// HSM has to run `hsmd unlock`.
 fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, secret_word: &str) -> String {
     let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.
@@ -72,7 +72,7 @@ fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, se
         return advice;
     }
     format!(
-        "the owner of each HSM unlocks, which resets no {secret_word}: hsmd unlock <HSM's directory> {who}"
+        "the owner of each HSM unlocks, which resets no {secret_word}: hsmd unlock <cluster's directory> {who}"
     )
 }
 
@@ -107,10 +107,10 @@ mod tests {
             let users = vec![user(UserType::Co, "admin", officer_failures), user(user_type, "x", LOCKOUT)];
             after_login(&[users], user_type, "x", " in cloudhsm_mgmt_util", "password").unwrap()
         };
-        let by_owner = "CO x is locked out; the owner of each HSM unlocks, which resets no password: hsmd unlock <HSM's directory> CO x";
+        let by_owner = "CO x is locked out; the owner of each HSM unlocks, which resets no password: hsmd unlock <cluster's directory> CO x";
         let by_officer = "CO x is locked out; a CO unlocks in cloudhsm_mgmt_util: changePswd CO x -hpswd";
         assert_eq!(locked(UserType::Co, LOCKOUT), by_owner);
         assert_eq!(locked(UserType::Co, LOCKOUT - 1), by_officer);
-        assert!(locked(UserType::Au, 0).ends_with("hsmd unlock <HSM's directory> AU x"));
+        assert!(locked(UserType::Au, 0).ends_with("hsmd unlock <cluster's directory> AU x"));
     }
 }

@@ -79,7 +79,7 @@ pub fn describe_config_error(error: &ConfigError) -> String {
     let is_installed = path.parent() == Path::new(CONSOLE_FILE).parent();
     let install = if is_installed { ", and `configure --cluster DIR` installs them" } else { "" };
     format!(
-        "{error}\n`hsmd cluster init --dir DIR` creates a cluster with its configuration files{install}; to try the \
+        "{error}\n`hsmd cluster init DIR` creates a cluster with its configuration files{install}; to try the \
          program without one, pass --dev 3"
     )
 }
@@ -96,7 +96,7 @@ pub(crate) fn describe_missing_installation(error: &ConfigureError) -> Option<St
     Some(format!(
         "{directory} has no configuration yet\n\
          First install the files of a cluster of hsmd: `configure --cluster DIR`\n\
-         If you have no cluster, `hsmd cluster init --dir DIR` creates one, and `hsmd run DIR` starts it.\n\n\
+         If you have no cluster, `hsmd cluster init DIR` creates one, and `hsmd run DIR` starts it.\n\n\
          If the cluster is on another machine, create the missing files as follows, and then copy its customerCA.crt \
          to {directory}.\n\
          {error}"

@@ -119,7 +119,7 @@ pub enum ConfigureError {
     #[error("{certificate} and {pkey}: {2}", certificate = .0.display(), pkey = .1.display())]
     Pair(PathBuf, PathBuf, IdentityError),
     /// The directory contains no cloudhsm_mgmt_util.cfg.
-    #[error("{}: not a cluster directory (`hsmd cluster init --dir` creates one)", .0.display())]
+    #[error("{}: not a cluster directory (`hsmd cluster init DIR` creates one)", .0.display())]
     NoCluster(PathBuf),
     /// The file has no cluster with this ID.
     #[error("{path}: no cluster has the ID {1}", path = .0.display())]

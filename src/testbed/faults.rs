@@ -87,7 +87,7 @@ impl StandingFaults {
     pub(crate) fn take_remedies(&mut self) -> Vec<String> {
         let Self { directory, servers, is_clock_ahead } = mem::take(self);
         let directory = shell_argument(directory);
-        let remedy = |server| format!("`hsmd fault --dir {directory} server {server} is back` ends it");
+        let remedy = |server| format!("`hsmd fault {directory} server {server} is back` ends it");
         let mut remedies: Vec<_> = servers.iter().map(remedy).collect();
         if is_clock_ahead {
             remedies.push("restart hsmd to set the clock right".to_owned());

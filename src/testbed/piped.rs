@@ -262,7 +262,7 @@ impl Listener {
                     && !fault.what.removes_data()
                 {
                     console::report(&format!(
-                        "On a lasting cluster, run `hsmd fault --dir DIR {fault}` in a shell"
+                        "On a lasting cluster, run `hsmd fault DIR {fault}` in a shell"
                     ));
                 }
                 self.has_failed.set(true);

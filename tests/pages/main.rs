@@ -85,7 +85,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "    --listen 0.0.0.0:4225 --credentials /credentials --hsm-ports 20000-20199",
         "packaging/try-image does this with podman",
     ),
-    ("/opt/cloudhsm/bin/hsmd cluster init --dir /var/lib/hsmd", "packaging/try-installed runs it"),
+    ("/opt/cloudhsm/bin/hsmd cluster init /var/lib/hsmd", "packaging/try-installed runs it"),
     ("systemctl enable --now hsmd", "packaging/try-installed runs it"),
     ("pip install python-pkcs11", "tests/run installs it"),
     ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),

@@ -51,7 +51,7 @@ pub(super) enum DaemonError {
     AddressInUse(PathBuf, SocketAddr),
     #[error(
         "{directory}: {1}; if 127.0.0.1 is this host's only loopback address, as on macOS, create the cluster with \
-         `hsmd cluster init --host 127.0.0.1 --dir NEW_DIR`",
+         `hsmd cluster init NEW_DIR --host 127.0.0.1`",
         directory = .0.display()
     )]
     NoLoopback(PathBuf, RunError),

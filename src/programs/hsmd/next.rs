@@ -157,7 +157,7 @@ pub(super) fn print_removal_steps(
 pub(super) fn print_csr_steps(dir: &Path, csr: &Path) -> Result<(), HsmdError> {
     print(&format!(
         "Created {dir}\nSign {csr} with the owner's CA, then run\n\
-         hsmd cluster initialize --dir {} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
+         hsmd cluster initialize {} --signed-cert <signed certificate> --trust-anchor customerCA.crt\n",
         shell_argument(dir),
         dir = dir.display(),
         csr = csr.display()

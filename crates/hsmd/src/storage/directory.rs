@@ -112,7 +112,7 @@ fn removal_advice(cluster: &Path, missing: &str) -> String {
     }
 
     let cluster = shell_argument(cluster);
-    format!("; if it is gone for good, run `hsmd cluster remove-member --dir {cluster} {missing}`")
+    format!("; if it is gone for good, run `hsmd cluster remove-member {cluster} {missing}`")
 }
 
 /// Returns the HSM directories at `path`: the path itself for an HSM, or a cluster's members in numerical
