@@ -35,7 +35,6 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("export PATH=\"$PWD/target/debug:$PATH\"", "the programs under test are in the path already"),
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
     ("tests/run", "runs this test"),
-    ("tests/run quick", "a run of the tests"),
     (".ci/run", "runs this test"),
     (".ci/run quick", "runs this test"),
     ("cargo test --test transcripts -- create_user", "a test"),
