@@ -17,9 +17,11 @@ jobs:
         with:
           # Build scripts of dependencies must not find a token that can write.
           persist-credentials: false
-      - run: packaging/release
       - name: Check that the tag names this version
-        run: test -e "target/dist/cloudhsm-mgmt-util-${GITHUB_REF_NAME#v}-linux-x86_64.tar.gz"
+        run: |
+          version=$(cargo metadata --no-deps --format-version 1 | jq -r '.packages[] | select(.name == "cloudhsm_mgmt_util").version')
+          test "$GITHUB_REF_NAME" = "v$version" || { echo "the tag must be v$version" >&2; exit 1; }
+      - run: packaging/release
       - name: Test the packages for x86_64
         run: |
           packaging/try target/dist/*{x86_64,amd64}*
@@ -28,11 +30,16 @@ jobs:
         run: |
           sudo apt-get install -y --no-install-recommends qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross
           RUN='qemu-aarch64 -L /usr/aarch64-linux-gnu' CC=aarch64-linux-gnu-gcc packaging/try target/dist/*{aarch64,arm64}*
+      - name: Upload the packages, so that a failure of the image does not lose them
+        run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}
       - name: Build and test the static container image
         run: |
           packaging/build-image
           cp target/packaging/cloudhsm-mgmt-util-image.* target/dist/
           cd target/dist && sha256sum cloudhsm-mgmt-util-image.* >> SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." target/dist/*
+      - name: Upload the image, and replace SHA256SUMS
+        run: gh release upload "$GITHUB_REF_NAME" --clobber target/dist/cloudhsm-mgmt-util-image.* target/dist/SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
