@@ -27,7 +27,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 36] = [
+const RELEASES: [&str; 38] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -76,6 +76,9 @@ const RELEASES: [&str; 36] = [
     // 1.10.0
     "264aecb",
     "264aecb-killed",
+    // 1.11.0
+    "dd75f99",
+    "dd75f99-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -150,6 +150,11 @@ fn the_manual_of_264aecb_works() {
 }
 
 #[test]
+fn the_manual_of_dd75f99_works() {
+    play_changed("dd75f99");
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);

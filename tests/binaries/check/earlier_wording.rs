@@ -35,7 +35,7 @@ fn earlier_wordings_pass_and_no_others() {
 fn the_help_of_the_last_release_passes() {
     // The help of 5da890ca is the same, byte for byte. For later releases, the pages that differ are recorded.
     let recording = "tests/earlier/f065bcb2-help.transcript";
-    let later = ["41859902", "5e38b30f", "30ef4b70", "c8262335", "1d37c5d1", "264aecbc"]
+    let later = ["41859902", "5e38b30f", "30ef4b70", "c8262335", "1d37c5d1", "264aecbc", "dd75f992"]
         .map(|commit| format!("tests/earlier/{commit}-help.transcript"));
     let checked = run(console(&["check", recording]).args(later), "");
     assert!(
