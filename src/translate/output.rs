@@ -18,6 +18,14 @@ const STOP: &str =
 
 const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
 
+/// The lines that remember the failure of the command above them. Appending `|| cli_failure=$?` to that command would
+/// be shorter, but would keep `sh -e` from stopping there.
+const REMEMBER_FAILURE: &str = "cli_status=$?\n[ \"$cli_status\" -eq 0 ] || cli_failure=$cli_status\n";
+
+/// The line that passes on a remembered failure. It does not exit after a success, because the user may append steps to
+/// the script, or source it.
+const EXIT_AFTER_FAILURE: &str = "[ \"$cli_failure\" -eq 0 ] || exit \"$cli_failure\"\n";
+
 /// The shell code that replaces one old script.
 struct Rendered {
     text: String,
@@ -34,7 +42,6 @@ impl Translation {
         // shell script decides for itself which failures count, so a translation with such a script remembers none.
         let remembers_failure =
             self.sources.len() > 1 && self.sources.iter().all(|source| source.shell.is_none());
-        let on_failure = if remembers_failure { " || cli_failure=$?" } else { "" };
 
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
@@ -42,7 +49,7 @@ impl Translation {
                 Some(shell) => {
                     Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
                 }
-                None => standalone(source, sessions, on_failure),
+                None => standalone(source, sessions),
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -53,9 +60,12 @@ impl Translation {
             }
             let is_followed = remembers_failure || index + 1 < self.sources.len();
             body += &if has_exit && is_followed { in_subshell(&text) } else { text };
+            if remembers_failure && !has_exit {
+                body += REMEMBER_FAILURE;
+            }
         }
         if remembers_failure {
-            body = format!("cli_failure=0\n{body}exit \"$cli_failure\"\n");
+            body = format!("cli_failure=0\n{body}{EXIT_AFTER_FAILURE}");
         }
 
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
@@ -99,13 +109,12 @@ fn in_subshell(script: &str) -> String {
 /// Renders a script that consists only of the sessions.
 ///
 /// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
-/// on as the old tools do, and exits with that failure's status. A script with only one call appends
-/// `on_failure` to that call, as [`call`] describes.
-fn standalone(source: &Source, sessions: &[Translated], on_failure: &str) -> Rendered {
+/// on as the old tools do, and exits with that failure's status.
+fn standalone(source: &Source, sessions: &[Translated]) -> Rendered {
     // A comment or a blank line is `Same` with no lines. A session that has nothing else needs no call.
     let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
     let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
-    let on_failure = if has_several_calls { " || cli_status=$?" } else { on_failure };
+    let on_failure = if has_several_calls { " || cli_status=$?" } else { "" };
 
     let todos = source.flagged.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     // Without a call, the comments stand in the script itself, where nothing needs a backslash.

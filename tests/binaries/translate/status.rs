@@ -49,6 +49,50 @@ fn the_failure_of_an_earlier_file_reaches_the_exit_code() {
 }
 
 #[test]
+fn under_sh_e_a_failed_file_keeps_the_next_from_running() {
+    for (user, code) in [("bob", 0), ("nobody", 1)] {
+        let output = run_two_files(user, "sh -e new").with_code(code).stdout;
+        assert_eq!(output.contains("\"second\""), code == 0, "{output}");
+    }
+}
+
+#[test]
+fn under_sh_e_a_failed_session_keeps_the_next_of_its_file_from_running() {
+    for (shell, goes_on) in [("sh -e new", false), ("sh new", true)] {
+        let sessions = format!(
+            "loginHSM CO admin password1\ndeleteUser CU nobody\n\
+             #! tool key_mgmt_util\n{LOGIN}\ngenSymKey -t 31 -s 16 -l later\n"
+        );
+        let case = Case::new(&sessions).file("second", "listUsers\n");
+        let new = case.translate(&["second"]).with_code(0).stdout;
+
+        let ran =
+            case.file("new", &new).run(&mut hsmd(&["exec", "--setup", "setup", "--", "sh", "-c", shell]));
+
+        assert_eq!(ran.with_code(1).stdout.contains("\"later\""), goes_on, "{new}");
+    }
+}
+
+#[test]
+fn steps_after_the_translation_of_several_files_run_unless_a_file_has_failed() {
+    for caller in [". ./new; echo later step", "echo 'echo later step' >> new; sh new"] {
+        for (user, code) in [("bob", 0), ("nobody", 1)] {
+            let output = run_two_files(user, caller).with_code(code).stdout;
+            assert_eq!(output.contains("later step"), code == 0, "{caller}: {output}");
+        }
+    }
+}
+
+/// Translates a file that deletes a user, and a file that generates the key `second`, into the script `new`. Then runs
+/// the shell line `caller`.
+fn run_two_files(user: &str, caller: &str) -> Exited {
+    let case = Case::new(&format!("loginHSM CO admin password1\ndeleteUser CU {user}\n"))
+        .file("second", &format!("{LOGIN}\ngenSymKey -t 31 -s 16 -l second\n"));
+    let new = case.translate(&["second"]).with_code(0).stdout;
+    case.file("new", &new).run(&mut hsmd(&["exec", "--setup", "setup", "--", "sh", "-c", caller]))
+}
+
+#[test]
 fn one_file_or_a_shell_script_keeps_the_status_of_the_last_command() {
     let case = Case::new("listUsers\n").file("second", &format!("#!/bin/sh\necho listUsers | {CMU}\n"));
     for further_scripts in [&[][..], &["second"]] {
