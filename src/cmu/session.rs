@@ -24,7 +24,7 @@ use super::selection::SelectionGuard;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
 use crate::common::IssuedToken;
-use crate::console::{Console, Input, without_log};
+use crate::console::{CarryOver, Console, Input, without_log};
 use crate::session::SessionCore;
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
@@ -97,6 +97,8 @@ pub struct Session<'a> {
     pub(crate) descriptors: PasswordDescriptors,
     /// Holds back a script's changes after a failed `server` command.
     pub(crate) selection: SelectionGuard,
+    /// Tells a script which server its current file has selected.
+    pub(crate) carry_over: CarryOver,
     /// The quorum tokens that this session has obtained, each with the file that it was written to.
     pub(super) tokens: Vec<IssuedToken>,
     /// A note to show if the current command fails.
@@ -153,6 +155,7 @@ impl<'a> Session<'a> {
             asks_despite_ignore: false,
             descriptors: PasswordDescriptors::default(),
             selection: SelectionGuard::default(),
+            carry_over: CarryOver::default(),
             tokens: Vec::new(),
             remark: None,
             running: None,

@@ -155,6 +155,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         arguments: with_env(PROGRAM, arguments.session),
         config: None,
         script_directory: console::ScriptDirectory::default(),
+        carry_over: console::CarryOver::default(),
         completion: CompletionData::default(),
     };
 

@@ -21,7 +21,7 @@ use super::error::ProgramError;
 use crate::cmu::AfterFailedSelection;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
-use crate::console::{self, Console, ScriptDirectory, Verbosity};
+use crate::console::{self, CarryOver, Console, ScriptDirectory, Verbosity};
 use crate::shell::{Tool, code};
 use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
 
@@ -40,6 +40,8 @@ pub(super) struct Program<'a> {
     pub(super) config: Option<&'a Path>,
     /// The directory of the file of commands. It is empty if the commands come from elsewhere.
     pub(super) script_directory: ScriptDirectory,
+    /// What a file of `-f` leaves in effect for the next source.
+    pub(super) carry_over: CarryOver,
     /// The data with which Tab completes the commands of `cloudhsm_mgmt_util`.
     pub(super) completion: CompletionData,
 }
@@ -70,6 +72,7 @@ impl Program<'_> {
             arguments,
             config,
             script_directory,
+            carry_over,
             completion,
         } = self;
 
@@ -86,6 +89,11 @@ impl Program<'_> {
             |console, testbed, (tool, site), options| {
                 let mut session = testbed.open((tool, site), console, options)?;
                 prepare(&mut session, testbed, driver, verbosity, config, &completion)?;
+                carry_over.begin_session(testbed.arguments().unattended_options());
+                if let ToolSession::Console(session) = &mut session {
+                    session.carry_over = carry_over.clone();
+                }
+
                 if !testbed.start_up(&mut session, options, PinUse::Ignored) {
                     return Ok(Ending::Last(report_failed_start(&session, own_tool, config)));
                 }

@@ -121,6 +121,21 @@ impl SessionArguments {
         }
     }
 
+    /// Returns the given options that answer prompts or tolerate failures, as a warning names them.
+    pub(crate) fn unattended_options(self) -> Vec<&'static str> {
+        let options = [
+            self.yes.then_some("--yes"),
+            self.on_refusal.map(|answer| match answer {
+                RefusalAnswer::Abort => "--on-refusal abort",
+                RefusalAnswer::Ignore => "--on-refusal ignore",
+            }),
+            self.allow_unreachable.then_some("--allow-unreachable"),
+            // An expect script may react to the word "error" in this option's name.
+            (self.on_error == Some(OnError::Continue)).then_some("continuing after a failure"),
+        ];
+        options.into_iter().flatten().collect()
+    }
+
     /// Returns the timeout for each phase of a connection.
     pub(crate) fn limits(self) -> Limits {
         self.over(SessionOptions::default()).limits

@@ -22,6 +22,7 @@ impl Action for Exit {
         // After a failed `server`, this command may fail too. It still ends the lines that were meant for that server.
         session.clear_failed_selection();
         let selected_server = session.pinned.take();
+        session.carry_over.note_selection(None);
         if selected_server.is_some() {
             return Ok(());
         }
@@ -33,6 +34,7 @@ impl Action for Exit {
             return Err(Stop::failed(NOT_IN_SERVER_MODE));
         }
         check.mode = Mode::Global;
+        check.script.carry_over().note_selection(None);
         Ok(())
     }
 }

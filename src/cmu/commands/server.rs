@@ -31,6 +31,7 @@ impl Action for EnterServerMode {
         // Select the server even if it is not connected: the following commands are meant for it, and must not go to
         // all the others.
         session.pinned = Some(self.number);
+        session.carry_over.note_selection(Some(self.number));
         session.clear_failed_selection();
         let mode = match session.server(self.number) {
             Some(server) if !server.is_connected() => {
@@ -47,6 +48,7 @@ impl Action for EnterServerMode {
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         check.mode = Mode::Server;
+        check.script.carry_over().note_selection(Some(self.number));
         Ok(())
     }
 }

@@ -4,6 +4,7 @@
 //! that [`Console::on_comment`] has set. A directive can end the session, for example to start another tool, which then
 //! reads the remaining lines.
 
+mod carry_over;
 mod file;
 mod input;
 mod output;
@@ -26,6 +27,7 @@ use output::Output;
 use passwords::Passwords;
 use protocol::Secret;
 
+pub(crate) use carry_over::CarryOver;
 pub use file::{read_script, warn_of_spaces};
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
@@ -44,6 +46,7 @@ pub struct Script<R, W> {
     /// Set if `input` is a [`Source`] that is a file, which its own `quit` ends.
     is_in_file: bool,
     directory: ScriptDirectory,
+    carry_over: CarryOver,
     output: Output<W>,
     redact: Redact,
     is_answer: IsAnswer,
@@ -107,6 +110,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             later_sources: VecDeque::new(),
             is_in_file: false,
             directory: ScriptDirectory::default(),
+            carry_over: CarryOver::default(),
             output: Output::new(output, Format::Text),
             redact,
             is_answer: |_| false,
@@ -137,6 +141,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             later_sources: self.later_sources,
             is_in_file: self.is_in_file,
             directory: self.directory,
+            carry_over: self.carry_over,
             output: Output::new(output, format),
             redact: self.redact,
             is_answer: self.is_answer,

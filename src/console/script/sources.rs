@@ -8,7 +8,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{Origin, Script};
+use super::{CarryOver, Origin, Script};
+use crate::console::diagnostics::report_advice;
 use crate::console::line::RawLine;
 use files::Utf8Reader;
 
@@ -92,6 +93,11 @@ impl<R: Read, W: Write> Script<R, W> {
         self.directory.clone()
     }
 
+    /// Returns the value in which the session must note its server and its options.
+    pub(crate) fn carry_over(&self) -> CarryOver {
+        self.carry_over.clone()
+    }
+
     /// Call this with what was read in place of a command. If that ends its source and another source follows, this
     /// function moves on, and returns `true`: the command is still to be read.
     pub(super) fn moves_on_after(&mut self, read: &RawLine) -> bool {
@@ -100,18 +106,34 @@ impl<R: Read, W: Write> Script<R, W> {
         }
 
         match read {
-            RawLine::End => self.begin_next_source(),
+            RawLine::End => {}
             RawLine::Line(line) if self.is_in_file && self.is_quit(line) => {
                 // On a test cluster, the file may begin another session below `quit`. The `quit` then runs, as it would
                 // if the file ran alone.
                 if self.is_session_start.is_some_and(|is_start| self.find_directive(is_start)) {
                     return false;
                 }
-                self.begin_next_source();
+                // A file without `quit` may exist only to set options for later sources, so only `quit` warns.
+                self.warn_of(CarryOver::options_warning);
             }
             RawLine::Line(_) | RawLine::Rejected(..) => return false,
         }
+
+        if self.is_in_file {
+            self.warn_of(CarryOver::server_warning);
+        }
+        self.carry_over.end_source();
+        self.begin_next_source();
         true
+    }
+
+    /// Prints the text that `warning` returns for the name of the next source, if any.
+    fn warn_of(&self, warning: fn(&CarryOver, &str) -> Option<String>) {
+        if let (Some(name), Some(next)) = (self.name(), self.later_sources.front())
+            && let Some(text) = warning(&self.carry_over, &next.name)
+        {
+            report_advice(&format!("{name}: warning: {text}"));
+        }
     }
 
     fn begin_next_source(&mut self) {

@@ -66,6 +66,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let language = language(&completion);
     let script = arguments.script(&language)?;
     let script_directory = script.directory();
+    let carry_over = script.carry_over();
     let history = arguments.terminal.history(PROGRAM);
     let verbosity = arguments.verbosity();
 
@@ -101,6 +102,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         arguments: arguments.session_arguments(),
         config: files.as_ref().and_then(ConfigFiles::only_path),
         script_directory,
+        carry_over,
         completion,
     };
 

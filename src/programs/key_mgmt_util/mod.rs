@@ -240,6 +240,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         arguments: session,
         config: config.map(|named| console_config.as_ref().map_or(named, |(used, _)| used)),
         script_directory: source.directory(),
+        carry_over: console::CarryOver::default(),
         completion: CompletionData::default(),
     };
 

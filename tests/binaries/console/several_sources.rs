@@ -82,6 +82,49 @@ fn a_file_keeps_its_later_sessions_and_its_own_setup_file() {
     );
 }
 
+/// Returns the warnings for a file `a` with this text, beside a harmless file `b`. A run and a syntax check must agree.
+fn warnings(text: &str, options: &[&str]) -> String {
+    let files = [("a", text), ("b", "listUsers\nquit\n")];
+    let log = play(&files, options).with_code(0).stderr;
+    let log: String = log.split_inclusive('\n').filter(|line| line.contains("warning")).collect();
+    assert_eq!(play(&files, &[options, &["--syntax-check"]].concat()).with_code(0).stderr, log, "{text}");
+    log
+}
+
+#[test]
+fn a_file_that_leaves_its_server_selected_for_another_source_gets_a_warning() {
+    let warning = "a: warning: server 0 stays selected for b; to reach all servers there, leave server mode with exit\n";
+    for text in ["server 0\nlistUsers\nquit\nexit\n", "server 0", "#! options --timeout 60\nserver 0\n"] {
+        assert_eq!(warnings(text, &["-fa", "-fb", "-fb"]), warning, "{text}");
+        assert_eq!(warnings(text, &["-fb", "-fa"]), "", "{text}");
+    }
+    assert!(warnings("server 0", &["-fa", "-clistUsers"]).contains("selected for -c;"));
+    assert!(play(&[("a", "server 0\nquit\n")], &["-fa", "-clistUsers"]).stdout.contains("server0>listUsers"));
+
+    for text in ["server 0\nexit\nquit\n", "server 0\n#! options --timeout 60\n", "server -h\n"] {
+        assert_eq!(warnings(text, &["-fa", "-fb"]), "", "{text}");
+    }
+    assert_eq!(warnings("", &["-c", "server 0", "-fb", "-fb"]), "");
+}
+
+#[test]
+fn a_file_that_quits_with_its_own_options_before_another_source_gets_a_warning() {
+    for (option, named) in [
+        ("-y", "--yes"),
+        ("--on-refusal=ignore", "--on-refusal ignore"),
+        ("--allow-unreachable", "--allow-unreachable"),
+        ("--on-error=continue", "continuing after a failure"),
+    ] {
+        let text = format!("#! options {option}\nquit\n");
+        let warning = format!("a: warning: despite quit, these options also hold for b: {named}\n");
+        assert_eq!(warnings(&text, &["-fa", "-fb", "-fb"]), warning);
+        assert_eq!(warnings(&text, &[option, "-fa", "-fb"]), "");
+    }
+    for text in ["#! options --yes\n", "#! options --timeout 60 --on-error stop\nquit\n"] {
+        assert_eq!(warnings(text, &["-fa", "-fb", "-fb"]), "", "{text}");
+    }
+}
+
 #[test]
 fn no_answer_crosses_from_one_source_to_the_next() {
     let create = "createUser CU bob secret123";

@@ -5,7 +5,7 @@ use std::io::{Read, Sink};
 use std::rc::Rc;
 
 use crate::cmu::{Mode, Outcome, SyntaxCheck};
-use crate::console::{self, Console, Input, MissingPassword, Script};
+use crate::console::{self, CarryOver, Console, Input, MissingPassword, Script};
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionArguments, SessionOptions};
@@ -23,6 +23,7 @@ struct SessionState {
     options: Cell<SessionArguments>,
     /// Whether commands would go to all servers, or to a single server.
     mode: Cell<Mode>,
+    carry_over: CarryOver,
     has_command: Cell<bool>,
     /// The tool to which a directive has switched, which ends the check.
     other_tool: Cell<Option<Tool>>,
@@ -33,9 +34,11 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, options: SessionArg
     let state = Rc::new(SessionState {
         options: options.into(),
         mode: Mode::Global.into(),
+        carry_over: script.carry_over(),
         has_command: false.into(),
         other_tool: None.into(),
     });
+    state.carry_over.begin_session(options.unattended_options());
 
     let listener = Rc::clone(&state);
     script.expect_commands(Rc::new(Tool::Console), MissingPassword::IsAssumed);
@@ -97,6 +100,7 @@ impl SessionState {
             Some(Directive::Options(stated)) if stated.or(options) != options => {
                 self.options.set(stated.or(options));
                 self.mode.set(Mode::Global);
+                self.carry_over.begin_session(self.options.get().unattended_options());
             }
             // Whether this directive really starts a new session, and so leaves server mode, depends on the cluster.
             Some(other) if other.begins_session() && self.mode.get() == Mode::Server => {
