@@ -6,7 +6,7 @@ use std::path::Path;
 use clap::ValueEnum;
 use client::interrupt::Interrupt;
 
-use super::script::{EchoedBy, Format, Origin, Script, Source, open_file};
+use super::script::{EchoedBy, Format, Origin, Script, Source, open_file, stdin_echo};
 use super::signals::SignalWatch;
 use super::stream::standard_output;
 use super::terminal::Terminal;
@@ -145,10 +145,6 @@ pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io:
 fn stdin_script(language: &Language) -> Script<io::StdinLock<'static>, io::Sink> {
     let script = Script::new(io::stdin().lock(), io::sink(), language.redact, stdin_echo());
     script.named(Origin::StandardInput).skipping_answers(language.is_answer)
-}
-
-fn stdin_echo() -> EchoedBy {
-    if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console }
 }
 
 /// Makes the script write to standard output in this format, and starts its signal handling.

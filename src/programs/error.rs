@@ -30,6 +30,8 @@ pub(super) enum ProgramError {
     NothingToDo,
     #[error("--output json reads commands from -c, -f or a pipe, not from a terminal")]
     JsonAtTerminal,
+    #[error("-f - is given twice, but standard input can be read only once")]
+    StandardInputTwice,
     #[error("--syntax-check needs a script: FILE, -f FILE, -c COMMAND or a pipe")]
     NoScriptToCheck,
     #[error("record needs a script: give its file as SCRIPT, or pipe it in")]

@@ -3,7 +3,7 @@
 use std::env;
 use std::ffi::OsString;
 use std::num::ParseIntError;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::{Args, ValueHint};
@@ -101,6 +101,19 @@ pub(super) fn with_bare_dev(mut words: Vec<OsString>) -> Vec<OsString> {
         option.push("=");
     }
     words
+}
+
+/// Returns whether the path of a script is `-`, and stands for standard input. If a file has that name, the path means
+/// the file, and a note says so.
+pub(super) fn means_standard_input(program: &str, script: &Path) -> bool {
+    if script.as_os_str() != "-" {
+        return false;
+    }
+    if script.exists() {
+        console::warn(program, &["note: reading the file named -, not standard input"]);
+        return false;
+    }
+    true
 }
 
 /// Returns the build that the environment selects.

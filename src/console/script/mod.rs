@@ -102,6 +102,10 @@ pub enum EchoedBy {
     Terminal,
 }
 
+pub(super) fn stdin_echo() -> EchoedBy {
+    if io::stdin().is_terminal() { EchoedBy::Terminal } else { EchoedBy::Console }
+}
+
 impl<R: io::Read, W: Write> Script<R, W> {
     /// Creates a console that reads its lines from `input`.
     pub fn new(input: R, output: W, redact: Redact, echoed_by: EchoedBy) -> Self {
@@ -462,7 +466,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn reads_standard_input(&self) -> bool {
-        self.origin == Some(Origin::StandardInput)
+        self.origin == Some(Origin::StandardInput) || self.later_sources.iter().any(Source::is_standard_input)
     }
 
     fn is_lost(&self) -> bool {

@@ -8,9 +8,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{CarryOver, Origin, Script};
-use crate::console::diagnostics::report_advice;
+use super::{CarryOver, EchoedBy, Origin, Script, stdin_echo};
 use crate::console::line::RawLine;
+use crate::console::{make_safe_for_expect, report};
 use files::Utf8Reader;
 
 /// One part of a script.
@@ -24,6 +24,8 @@ pub(crate) struct Source<R = Box<dyn Read>> {
 enum SourceKind {
     /// A file, with the inode number that its path had when it was opened.
     File { path: PathBuf, inode: Option<u64> },
+    /// Standard input, as `-f -` names it. It follows the rules for a file.
+    StandardInput,
     /// Consecutive `-c` options. All such sources have the same name, so their lines are numbered through.
     Options { lines_before: usize },
 }
@@ -40,6 +42,11 @@ impl Source {
         Ok(Self { name: path.display().to_string(), lines: open_file(path)?, kind })
     }
 
+    pub(crate) fn standard_input() -> Self {
+        files::reserve_for_script("/dev/stdin");
+        Self { name: "stdin".to_owned(), lines: Box::new(io::stdin()), kind: SourceKind::StandardInput }
+    }
+
     /// Returns the source for the text of consecutive `-c` options. `lines_before` counts the lines of earlier ones.
     pub(crate) fn options(text: String, lines_before: usize) -> Self {
         Self {
@@ -47,6 +54,12 @@ impl Source {
             lines: Box::new(Cursor::new(text)),
             kind: SourceKind::Options { lines_before },
         }
+    }
+}
+
+impl<R> Source<R> {
+    pub(crate) fn is_standard_input(&self) -> bool {
+        matches!(self.kind, SourceKind::StandardInput)
     }
 }
 
@@ -132,7 +145,7 @@ impl<R: Read, W: Write> Script<R, W> {
         if let (Some(name), Some(next)) = (self.name(), self.later_sources.front())
             && let Some(text) = warning(&self.carry_over, &next.name)
         {
-            report_advice(&format!("{name}: warning: {text}"));
+            report(&make_safe_for_expect(&format!("{name}: warning: {text}")));
         }
     }
 
@@ -141,9 +154,16 @@ impl<R: Read, W: Write> Script<R, W> {
         self.input = BufReader::new(Utf8Reader::new(lines));
         self.after_return = false;
         self.origin = Some(Origin::Named(name));
-        self.is_in_file = matches!(kind, SourceKind::File { .. });
+        self.is_in_file = matches!(kind, SourceKind::File { .. } | SourceKind::StandardInput);
+        self.echoed_by = EchoedBy::Console;
 
         match kind {
+            SourceKind::StandardInput => {
+                self.origin = Some(Origin::StandardInput);
+                self.echoed_by = stdin_echo();
+                self.directory.set(PathBuf::new());
+                self.line_number = 0;
+            }
             SourceKind::Options { lines_before } => {
                 self.directory.set(PathBuf::new());
                 self.line_number = lines_before;

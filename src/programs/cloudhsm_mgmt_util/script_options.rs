@@ -6,6 +6,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 
 use crate::console::{Source, is_remark};
 use crate::programs::error::ProgramError;
+use crate::programs::options::means_standard_input;
 use crate::programs::usage;
 use crate::shell::Tool;
 
@@ -27,7 +28,7 @@ struct Declaration {
     #[arg(short = 'c', long = "command", value_name = "COMMAND")]
     commands: Vec<String>,
 
-    /// Run the commands of this file, one per line; can be repeated, and mixed with -c in one session
+    /// Run the commands of this file (- for standard input), one per line; can be repeated, and mixed with -c in one session
     #[arg(short = 'f', long, value_name = "FILE")]
     file: Vec<PathBuf>,
 }
@@ -46,6 +47,12 @@ impl ScriptOptions {
                 Part::Commands(commands) => {
                     sources.push(Source::options(text_of(commands), command_lines));
                     command_lines += commands.iter().flat_map(|command| command.split('\n')).count();
+                }
+                Part::File(path) if means_standard_input(super::PROGRAM, path) => {
+                    if sources.iter().any(Source::is_standard_input) {
+                        return Err(ProgramError::StandardInputTwice);
+                    }
+                    sources.push(Source::standard_input());
                 }
                 Part::File(path) => {
                     let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());

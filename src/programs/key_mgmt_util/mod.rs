@@ -21,7 +21,7 @@ use tokio::runtime::Builder;
 use self::error::KeyToolError;
 use super::error::exit;
 use super::exec_config::ExecConfig;
-use super::options::{DevArguments, TerminalArguments, build_from_env, with_bare_dev};
+use super::options::{DevArguments, TerminalArguments, build_from_env, means_standard_input, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
 use super::usage;
 use crate::arguments::arguments;
@@ -292,6 +292,7 @@ impl Source {
     fn lines(&self) -> Result<Lines, KeyToolError> {
         match self {
             Self::Stdin | Self::Single(_) => Ok(Lines::Stdin),
+            Self::File(path) if means_standard_input(PROGRAM, path) => Ok(Lines::Stdin),
             Self::File(path) => {
                 let name = usage::shown(Tool::Keys, &[], &path.to_string_lossy());
                 Lines::of_file(path).map_err(|cause| KeyToolError::Script { name, cause })

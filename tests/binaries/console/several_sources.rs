@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 use testutils::environment::clean_command;
-use testutils::process::{Exited, Process, console, program_path, run};
+use testutils::process::{Exited, Process, console, kmu, program_path, run};
 
 const LOGIN: &str = "loginHSM CO admin password1";
 
@@ -150,6 +150,45 @@ fn no_answer_crosses_from_one_source_to_the_next() {
     // A command that fails before its prompt does not skip the first line of the next source as its password.
     let options = ["--on-error=continue", "-c", "loginHSM -hpswd", "-f", "list"];
     assert!(play(&[("list", "listU\n")], &options).with_code(1).stdout.contains("Number of users found"));
+}
+
+#[test]
+fn a_dash_is_standard_input_which_follows_the_rules_for_a_file() {
+    let options = ["--dev=1", "-c", "#! setup listUsers", "-f", "-", "-c", "listUsers"];
+    let played =
+        run(&mut console(&options), "loginHSM CO admin -hpswd\npassword1\nquit\nxyzzy\n").with_code(0);
+    assert_eq!(commands(&played), ["loginHSM", "listUsers"]);
+
+    let failed = run(&mut console(&options), "\nxyzzy\nlistUsers\n").with_code(1);
+    assert_eq!(commands(&failed), ["xyzzy"]);
+    let checked = run(console(&options).arg("--syntax-check"), "\nxyzzy\n").with_code(1);
+    for log in [failed.stderr, checked.stderr] {
+        assert!(log.ends_with("stdin:2: unknown command\n"), "{log}");
+    }
+}
+
+#[test]
+fn nothing_else_reads_the_standard_input_of_a_dash() {
+    let twice = run(&mut console(&["--dev=1", "-f", "-", "-f", "-"]), "").with_code(2).stderr;
+    assert!(twice.contains("only once"), "{twice}");
+
+    let options = ["--dev=1", "-c", "loginHSM PRECO admin -fd 0", "-f", "-"];
+    let log = run(&mut console(&options), "listUsers\n").with_code(1).stderr;
+    assert!(log.contains("standard input carries the commands"), "{log}");
+}
+
+#[test]
+fn a_file_named_dash_runs_in_place_of_standard_input_with_a_note() {
+    for mut tool in [console(&["--dev=1", "-f", "-"]), kmu(&["--dev=1", "scriptfile", "-"])] {
+        let home = tempfile::tempdir().unwrap();
+        let piped = run(tool.current_dir(&home), "listUsers\n").with_code(0);
+        assert!(piped.stdout.contains("app_user") && !piped.stderr.contains("note"), "{}", piped.stderr);
+
+        fs::write(home.path().join("-"), "listUsers\n").unwrap();
+        let named = run(&mut tool, "xyzzy\n").with_code(0);
+        assert_eq!(named.stdout, piped.stdout);
+        assert!(named.stderr.contains("reading the file named -"), "{}", named.stderr);
+    }
 }
 
 #[test]
