@@ -46,7 +46,9 @@ pub(crate) use opening::{open_for_command, open_script, script_of};
 pub(crate) use redaction::{
     DASHES, PASSWORD_WORDS, is_password_flag, redact_complete_line, redact_every_word, redact_unknown_words,
 };
-pub(crate) use script::{CarryOver, MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source};
+pub(crate) use script::{
+    CarryOver, MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source, has_reported_unusable_file,
+};
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;

@@ -67,8 +67,9 @@ impl SessionStatus {
     #[must_use]
     pub fn report(self, program: &str, operator: Operator) -> u8 {
         if self == Self::ConsoleLost {
-            let what = "standard input or output failed; the remaining commands were not run";
-            console::report(&format!("{program}: {what}"));
+            let cause =
+                if console::has_reported_unusable_file() { "" } else { "standard input or output failed; " };
+            console::report(&format!("{program}: {cause}the remaining commands were not run"));
         }
 
         match (self, operator) {

@@ -1,6 +1,7 @@
 //! Splits a script's input into lines.
 
 use std::io::{BufRead, Read, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, mem};
 
 use zeroize::Zeroizing;
@@ -12,6 +13,13 @@ use files::{AccessError, limit, os_error_text};
 
 /// The number of bytes that are allocated for a line in advance.
 const LINE_CAPACITY: usize = 512;
+
+static HAS_REPORTED_FILE: AtomicBool = AtomicBool::new(false);
+
+/// Returns whether a script of this program has ended at a file that it could not use, and has reported why.
+pub(crate) fn has_reported_unusable_file() -> bool {
+    HAS_REPORTED_FILE.load(Ordering::Relaxed)
+}
 
 /// Whether a read waits for input that has not arrived.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -115,6 +123,9 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Ends the script because the rest of its input cannot be read.
     pub(super) fn fail_input(&mut self, reason: &str) {
         self.report_at(self.line_number, reason);
+        if matches!(self.origin, Some(Origin::Named(_))) {
+            HAS_REPORTED_FILE.store(true, Ordering::Relaxed);
+        }
         self.lost = true;
     }
 }

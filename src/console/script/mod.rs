@@ -29,6 +29,7 @@ use protocol::Secret;
 
 pub(crate) use carry_over::CarryOver;
 pub use file::{read_script, warn_of_spaces};
+pub(crate) use input::has_reported_unusable_file;
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
 pub(super) use sources::open_file;

@@ -236,7 +236,9 @@ fn a_file_that_an_earlier_command_has_replaced_does_not_run() {
     let options = ["-c", LOGIN, "-c", "findAllKeys 0 0 plan", "-f", "plan", "-c", "listUsers"];
     let played = play(&[("plan", "listUsers\n")], &options).with_code(1);
     assert_eq!(commands(&played), ["loginHSM", "findAllKeys"]);
-    assert!(played.stderr.contains("plan was replaced after the start"), "{}", played.stderr);
+    let ending = "plan was replaced after the start; run it in another session\n\
+         cloudhsm_mgmt_util: the remaining commands were not run\n";
+    assert!(played.stderr.ends_with(ending), "{}", played.stderr);
 }
 
 #[test]
