@@ -36,9 +36,7 @@ pub fn start_log_as(log: &Log) {
 }
 
 fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
-    // Some warnings of the crate `files` say "The password" or "the password". That suits the libraries, which only log
-    // them. A program prints them where a script may take the word for a prompt, so it says "secret" instead.
-    files::report_warnings_with(|warning| report_advice(&warning.replace("he password", "he secret")));
+    files::report_warnings_with(|warning| report_advice(&with_secret_for_password(warning)));
     tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
         .with_writer(writer)
@@ -47,6 +45,12 @@ fn install_subscriber(writer: BoxMakeWriter, default: LevelFilter) {
         .finish()
         .with(log_filter(default))
         .init();
+}
+
+/// Some warnings of the crate `files` say "The password" or "the password". That suits the libraries, which only log
+/// them. A program prints them where a script may take the word for a prompt, so it says "secret" instead.
+pub(crate) fn with_secret_for_password(warning: &str) -> String {
+    warning.replace("he password", "he secret")
 }
 
 /// The log on standard error, where a script would take `ChangePassword` for a prompt. Each write is a whole event.

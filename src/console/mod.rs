@@ -36,7 +36,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 pub use complete::{Candidate, Complete, Completion};
-pub(crate) use diagnostics::{capture_reports, without_log};
+pub(crate) use diagnostics::{capture_reports, with_secret_for_password, without_log};
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;

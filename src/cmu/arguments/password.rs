@@ -11,7 +11,7 @@ use super::rules::check_password;
 use crate::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::cmu::{Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
-use crate::console::{DASHES, Input, ask_password, is_like_prompted};
+use crate::console::{Console, DASHES, Input, ask_password, is_like_prompted, with_secret_for_password};
 use files::{AccessError, is_standard_input, read_line};
 use protocol::Secret;
 
@@ -126,12 +126,12 @@ impl Password {
     /// answers to the two prompts. Passwords from other sources are not read.
     pub(in crate::cmu) fn check_new(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         match self {
-            Self::Typed(secret) => check_password(&check.script, secret),
+            Self::Typed(secret) => check_written_password(check, secret),
             Self::Prompted => match (scripted_password(check)?, scripted_password(check)?) {
                 (Some(secret), Some(repeated)) if secret.expose() != repeated.expose() => {
                     Err(Stop::unequal_passwords())
                 }
-                (Some(secret), _) => check_password(&check.script, &secret),
+                (Some(secret), _) => check_written_password(check, &secret),
                 (None, _) => Ok(()),
             },
             Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
@@ -229,6 +229,14 @@ fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
         Input::Ended if session.interrupt.is_raised() => Err(PasswordError::Interrupted.into()),
         Input::Ended => Err(PasswordError::Ended.into()),
     }
+}
+
+/// Checks a new password, and gives the notes that a real run would give, such as that about quotation marks.
+fn check_written_password(check: &mut SyntaxCheck, password: &Secret) -> Result<(), Stop> {
+    for note in files::password_notes(password.expose()) {
+        check.script.blame(&format!("note: {}", with_secret_for_password(note)));
+    }
+    check_password(&check.script, password)
 }
 
 /// Consumes a script's answer to a password prompt. Returns `None` if the script has no answer, and a real run would

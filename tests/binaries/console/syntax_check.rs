@@ -260,3 +260,18 @@ fn a_leftover_answer_is_no_file_name_in_a_script() {
         assert!(shown.stdout.contains("createUser failed: n: "), "{}", shown.stdout);
     }
 }
+
+#[test]
+fn a_doubtful_new_password_gets_the_note_of_a_real_run_with_its_line() {
+    for command in [
+        "createUser CU u1 \"canary12\"",
+        "changePswd CO admin 'canary12'",
+        "createUser CU u1 -hpswd\n canary12\n canary12",
+    ] {
+        let script = format!("#! setup listUsers\nloginHSM CO admin password1\n{command}\ny\n");
+        let log = run(&mut console(&["--dev", "1"]), &script).with_code(0).stderr;
+        let note = log.split_inclusive('\n').next_back().unwrap();
+        assert!(note.ends_with("part of the secret.\n"), "{note}");
+        assert_eq!(check(&[], &script).with_code(0).stderr, format!("stdin:3: note: {note}"));
+    }
+}
