@@ -8,6 +8,7 @@ use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::user::check_password;
+use crate::common::NO_SETUP_HINT;
 use crate::outcome::Effect;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
@@ -54,6 +55,9 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
     let unactivated =
         users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = unactivated.map(|user| user.name.clone()) else {
+        if session.is_under_exec {
+            session.console.hint(NO_SETUP_HINT);
+        }
         let responded: Vec<_> = users.iter().map(|(number, _)| *number).collect();
         let missed = session.cluster().missed_besides(&responded);
         return Err(

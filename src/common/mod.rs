@@ -1,5 +1,6 @@
 //! Code that the commands of `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli` share.
 
+mod activation;
 mod approvals;
 mod attribute;
 mod certificate;
@@ -15,6 +16,7 @@ mod tilde;
 mod trust;
 mod user_copy;
 
+pub(crate) use activation::NO_SETUP_HINT;
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;

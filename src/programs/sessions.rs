@@ -113,8 +113,8 @@ impl Program<'_> {
     }
 }
 
-/// Gives a session what only a program has: the command log, completion, quiet or JSON output, and the policy for a
-/// failed `server` command.
+/// Gives a session what only a program has: the command log, completion, quiet or JSON output, the policy for a
+/// failed `server` command, and whether it runs under `hsmd exec`.
 fn prepare(
     session: &mut ToolSession<'_>,
     testbed: &Testbed,
@@ -128,6 +128,7 @@ fn prepare(
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
+            session.is_under_exec = testbed.is_temporary();
             session.selection.policy = after_failed_selection(session.console, testbed);
 
             // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
@@ -151,7 +152,7 @@ fn prepare(
             session.log = log(Tool::Keys)?;
             session.verbosity = verbosity;
         }
-        ToolSession::Cli(_) => {}
+        ToolSession::Cli(session) => session.is_under_exec = testbed.is_temporary(),
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::compare::format_servers;
 use crate::cmu::{Command, Row, Session};
 use crate::command::{Kind, PROMPTED, Permission};
-use crate::common::did_you_mean;
+use crate::common::{NO_SETUP_HINT, did_you_mean};
 use crate::sanitize::shown;
 use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
 
@@ -37,12 +37,7 @@ pub(super) fn for_missing_user(
     lacking: &[usize],
 ) -> String {
     let Some((user_type, name)) = failed.type_and_name else {
-        // The command takes users by ID or by name alone, as `shareKey` does. An ID may belong to a different user on
-        // another server, so only the names are looked for there.
-        let names: Vec<_> =
-            failed.user_refs.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
-        return copy_users(session, failed, &names, lacking)
-            .unwrap_or_else(|| "listUsers shows the IDs".to_owned());
+        return for_missing_reference(session, failed, lacking);
     };
 
     // The user list comes from the first server in `lacking` that responds.
@@ -50,6 +45,9 @@ pub(super) fn for_missing_user(
         UserLists::read(session, lacking).0.into_iter().next().map(|(_, users)| users).unwrap_or_default();
     if let Some(preco) = preco_if_unactivated(&users) {
         return activation_advice(session, lacking, &preco);
+    }
+    if user_type == UserType::PreCo && session.is_under_exec {
+        session.console.hint(NO_SETUP_HINT);
     }
 
     // The operator may be repeating a `deleteUser` that has reached only some servers. So find out which of the
@@ -105,6 +103,14 @@ pub(super) fn for_missing_user(
         }
         false => deleted_on(lacking),
     })
+}
+
+/// Returns the advice for a command that takes users by ID or by name alone, as `shareKey` does. An ID may belong to a
+/// different user on another server, so only the names are looked for there.
+fn for_missing_reference(session: &mut Session<'_>, failed: &FailedCommand<'_>, lacking: &[usize]) -> String {
+    let names: Vec<_> =
+        failed.user_refs.iter().filter(|user| matches!(user, UserRef::Name(..))).cloned().collect();
+    copy_users(session, failed, &names, lacking).unwrap_or_else(|| "listUsers shows the IDs".to_owned())
 }
 
 /// Returns the steps that activate these servers. `name` is the PRECO's name.

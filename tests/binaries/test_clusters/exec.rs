@@ -5,7 +5,7 @@ use std::path::Path;
 
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::{Process, hsmd, run, utf8, wait_until};
+use testutils::process::{Process, console, hsmd, program_path, run, utf8, wait_until};
 
 use crate::hints::followed_hints::shell;
 
@@ -139,4 +139,23 @@ fn a_script_runs_as_under_env_or_the_error_names_the_cause() {
             assert!(log.contains(expected), "{text:?}: {log}");
         }
     }
+}
+
+#[test]
+fn an_activation_script_is_told_of_no_setup() {
+    let activation = "loginHSM PRECO admin password\nchangePswd PRECO admin secret123\ny\n";
+    for (tool, line) in [
+        ("cloudhsm_mgmt_util", r#""$0" "$CLOUDHSM_CONSOLE_CONFIG""#),
+        ("cloudhsm-cli", r#""$0" cluster activate --password secret123"#),
+    ] {
+        let activate = |exec: &[&str]| {
+            run(hsmd(exec).args(["--", "sh", "-c", line]).arg(program_path(tool)), activation)
+        };
+        let log = activate(&["exec"]).with_code(1).stderr;
+        assert_eq!(log.matches("pass --no-setup to hsmd exec").count(), 1, "{tool}: {log}");
+        activate(&["exec", "--no-setup"]).with_code(0);
+    }
+
+    let log = run(&mut console(&["--dev", "1"]), &activation.repeat(2)).with_code(1).stderr;
+    assert!(!log.contains("--no-setup"), "{log}");
 }
