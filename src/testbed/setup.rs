@@ -24,6 +24,10 @@ use protocol::user::UserType;
 /// The CO's password if the set-up does not activate the cluster itself. The cluster is local and temporary.
 const DEFAULT_PASSWORD: &str = "password1";
 
+/// The hint after a failed command, if the set-up has no login.
+const LOGIN_HINT: &str =
+    "The set-up does not share a session's login. If the command needs one, begin with `#! setup loginHSM`.";
+
 /// The file of `--setup`.
 pub struct Setup {
     name: String,
@@ -191,8 +195,18 @@ impl Testbed {
     /// Runs one command in a session of its own.
     pub(super) fn set_up_line(&self, line: &str) -> Result<(), TestbedError> {
         let mut open = None;
-        self.run_command(line, &mut open)?;
-        self.finish(&mut open)
+        match self.run_command(line, &mut open).and_then(|()| self.finish(&mut open)) {
+            Err(TestbedError::SetupFailed(reason)) if self.lacks_login() && !is_login(line) => {
+                Err(TestbedError::SetupFailed(format!("{reason}\n{LOGIN_HINT}")))
+            }
+            done => done,
+        }
+    }
+
+    /// Returns whether somebody else has activated the cluster, and no line of the set-up has logged in since. A set-up
+    /// that activates the cluster itself is logged in as the CO.
+    fn lacks_login(&self) -> bool {
+        self.is_activated() && self.accounts.borrow().login.is_none()
     }
 
     /// Runs one command, and leaves its session in `open` if the next command may share it. Answers to prompts, such as
@@ -240,11 +254,10 @@ impl Testbed {
             self.activate()?;
         }
         let accounts = self.accounts.borrow();
-        let is_login = tool.command(line) == Some("loginHSM") || words.first() == Some(&"login");
         // The session begins with the set-up's last login, unless it begins with the activation or the line is a login.
         let login = match &accounts.login {
             _ if also_activates => Some(activation_lines()),
-            Some(account) if !is_login => login_lines(account, tool),
+            Some(account) if !is_login(line) => login_lines(account, tool),
             Some(_) | None => None,
         };
         Ok(SetupSession::start(self, tool, login.unwrap_or_default()))
@@ -297,6 +310,11 @@ impl Accounts {
             Effect::KeyCreated(_) => {}
         }
     }
+}
+
+fn is_login(line: &str) -> bool {
+    let tool = Tool::intended(line).unwrap_or(Tool::Console);
+    tool.command(line) == Some("loginHSM") || line.split_whitespace().next() == Some("login")
 }
 
 fn is_user(account: &Account, user_type: UserType, name: &str) -> bool {

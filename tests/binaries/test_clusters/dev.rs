@@ -149,3 +149,21 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
+
+#[test]
+fn a_set_up_line_after_an_activation_by_hand_is_told_to_log_in() {
+    let play = |lines: &[&str]| {
+        let activation = "loginHSM PRECO admin password\nchangePswd PRECO admin secret123\ny\n";
+        run(&mut console(&["--dev", "1"]), &format!("{activation}#! setup {}\n", lines.join("\n#! setup ")))
+    };
+    let login = "loginHSM CO admin secret123";
+    let create = "createUser CU bob secret456";
+    play(&[login, create]).with_code(0);
+
+    for (lines, has_hint) in
+        [(&[create][..], true), (&[login, create, create], false), (&["loginHSM CO admin mistyped"], false)]
+    {
+        let log = play(lines).with_code(2).stderr;
+        assert_eq!(log.contains("begin with `#! setup loginHSM`"), has_hint, "{log}");
+    }
+}
