@@ -5,10 +5,11 @@
 //! A run is evaluated at its end. If it has to stop at the first difference or failure, it is evaluated after each
 //! command.
 
+use std::collections::HashMap;
 use std::mem::{Discriminant, discriminant};
 
 use super::doubt::{changed_name, first_doubt, has_other_handle, is_promptless};
-use super::excerpt::{Excerpt, Omissions, is_whole_banner};
+use super::excerpt::{Compared, Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
 use super::reason::{reason, remedy, shell_explanation};
@@ -46,6 +47,8 @@ pub(crate) struct Evaluation {
     expects_output: bool,
     /// The changes that would make the file match. `compared[i]` belongs to `Log::entries[i]`.
     pub(crate) compared: Vec<Vec<Change>>,
+    /// Each [`Compared::last_match`], by the line number at which its excerpt begins.
+    pub(crate) last_matches: HashMap<usize, usize>,
     /// The number of commands that have been evaluated.
     judged: usize,
     pub(crate) failures: Vec<Failure>,
@@ -81,6 +84,7 @@ impl Evaluation {
             hsms: Vec::new(),
             expects_output: after_banner.any(|parsed| parsed.kind == LineKind::Output),
             compared: Vec::new(),
+            last_matches: HashMap::new(),
             judged: 0,
             failures: Vec::new(),
             findings: Vec::new(),
@@ -266,7 +270,11 @@ impl Evaluation {
             command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
         let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
-        let (changes, findings) = excerpt.changes(printed, unstable, &mut self.comparison);
+        let Compared { changes, findings, last_match } =
+            excerpt.compare(printed, unstable, &mut self.comparison);
+        if let Some(index) = last_match {
+            self.last_matches.insert(output.number, index);
+        }
         self.findings.extend(findings.into_iter().map(|(offset, kind)| kind.at(output.number + offset)));
         changes
     }

@@ -77,7 +77,8 @@ impl Playback {
         // new line can reuse the name that a later line has given to the same value.
         let mut wildcards = Wildcards::new(&evaluation.comparison.bindings, &log.origins.stable());
         let changes = changes_with_wildcards(&log, compared, &mut wildcards, testbed);
-        let unmatched_outputs = UnmatchedOutput::all(&log, &findings, &mut wildcards);
+        let unmatched_outputs =
+            UnmatchedOutput::all(&log, &findings, &evaluation.last_matches, &mut wildcards);
 
         // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
         // Markdown page may show the whole startup banner of a tool.

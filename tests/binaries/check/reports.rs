@@ -230,3 +230,24 @@ fn a_page_with_a_step_that_was_not_played_does_not_claim_to_leave_out_nothing() 
     assert_has(&report, "page.md: ran 1 command\n");
     assert_has(&report, "not played: server0>listUsers");
 }
+
+#[test]
+fn a_long_output_is_shown_from_the_last_line_that_matched_and_with_its_end() {
+    let generate = |number| format!("<!-- #! setup genSymKey -t 31 -s 16 -l key{number} -->\n");
+    let keys: String = (1..=10).map(generate).collect();
+    // The last of these lines is printed, but only above the sixth key.
+    for wrong in ["\"no\": \"such line\"", "...\n\"extractable\": false,", "...\n\"label\": \"key4\","] {
+        let session = fenced(&format!(
+            "aws-cloudhsm > login --username alice --role crypto-user --password crypto123\n\
+             aws-cloudhsm > key list --verbose\n...\n\"label\": \"key6\",\n{wrong}\n..."
+        ));
+        let report = Page::with(&format!("<!-- #! setup loginHSM CU alice crypto123 -->\n{keys}{session}"))
+            .report(&[], 1);
+
+        let (_, output) = report.split_once("this run printed:\n").expect(&report);
+        for part in [" earlier lines)\n", "\"key6\"", " more lines)\n", "\"total_key_count\": 10"] {
+            assert_has(output, part);
+        }
+        assert!(!output.contains("\"key5\"") && output.lines().count() < 120, "{output}");
+    }
+}

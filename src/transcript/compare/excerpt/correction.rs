@@ -146,6 +146,31 @@ impl Alignment<'_> {
         }
     }
 
+    /// Follows the shown lines through the output, down to the first unmatched line. Returns the index of the last line
+    /// of the output that matches on the way. `printed` is the whole output, with the lines that were not compared.
+    pub(super) fn last_match(&self, printed: &[Part<'_>], bindings: &mut Bindings) -> Option<usize> {
+        let unmatched = self.shown.iter().position(|line| line.is_unmatched)?;
+        // A page may show a key's label, an ellipsis, and an attribute that only an earlier key has. The unmatched line
+        // may then be the label, although it was printed. So an unmatched line below an ellipsis is sought, too.
+        let is_below_ellipsis = self.shown.get(unmatched.checked_sub(1)?)?.is_ellipsis;
+        let end = if is_below_ellipsis { unmatched + 1 } else { unmatched };
+
+        let mut last = None;
+        for line in self.shown.get(1..end)?.iter().filter(|line| !line.is_ellipsis) {
+            // A line that an update replaces may match much further down, by chance.
+            if line.is_removed && !line.is_unmatched {
+                continue;
+            }
+            let mut rest = printed.iter().enumerate().skip(last.map_or(0, |last| last + 1));
+            if let Some((at, _)) =
+                rest.find(|(_, part)| bindings.probe(|it| self.fit(line, part, it)).is_some())
+            {
+                last = Some(at);
+            }
+        }
+        Some(printed.get(..last?)?.iter().map(|part| part.text.lines().count()).sum())
+    }
+
     /// Returns the changes to the excerpt, and the indices of the excerpt's lines that the author has to correct by
     /// hand. `expected` and `printed` are the whole texts, including the lines that were not compared.
     pub(super) fn into_changes(

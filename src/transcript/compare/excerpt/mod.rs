@@ -38,6 +38,17 @@ pub(crate) struct Excerpt<'a> {
     pub(crate) unrepeatable: &'a Unrepeatable,
 }
 
+/// The result of comparing an excerpt with the printed text.
+#[derive(Default)]
+pub(crate) struct Compared {
+    /// What must change so that the excerpt fits.
+    pub(crate) changes: Vec<Change>,
+    /// The findings about single lines, each with the index of its line in the excerpt.
+    pub(crate) findings: Vec<(usize, FindingKind)>,
+    /// If the author has to correct a line by hand, the index of the printed line up to which the excerpt matches.
+    pub(crate) last_match: Option<usize>,
+}
+
 /// What an excerpt may leave out, besides blank lines and the caution banner.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Omissions {
@@ -86,7 +97,8 @@ struct Alignment<'a> {
 pub fn as_shown(expected: &str, printed: &str) -> String {
     let excerpt =
         Excerpt { expected, hsms: &[], omissions: Omissions::Marked, unrepeatable: &Unrepeatable::default() };
-    let (changes, _) = excerpt.changes(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved));
+    let Compared { changes, .. } =
+        excerpt.compare(printed, &[], &mut Comparison::new(expected, Strictness::AsSaved));
     new_text(&changes)
 }
 
@@ -100,14 +112,12 @@ pub(crate) fn is_whole_banner(expected: &str, printed: &str) -> bool {
 }
 
 impl Excerpt<'_> {
-    /// Returns what must change so that the excerpt fits the printed text. Also returns the findings about single
-    /// lines, each with the index of its line in the excerpt.
-    pub(crate) fn changes(
+    pub(crate) fn compare(
         &self,
         printed: &str,
         unstable: &[Unstable],
         comparison: &mut Comparison,
-    ) -> (Vec<Change>, Vec<(usize, FindingKind)>) {
+    ) -> Compared {
         let expected = expected_parts(self.expected, Strictness::AsSaved);
         let variations = Variations::new(self.hsms, self.unrepeatable, self.expected, printed);
         let start = Part::default();
@@ -121,7 +131,7 @@ impl Excerpt<'_> {
                 || (self.omit_success_lines(&mut alignment) && alignment.fits(&mut comparison.bindings))
         };
         if fits(printed, comparison) {
-            return (unchanged(self.expected), Vec::new());
+            return Compared { changes: unchanged(self.expected), ..Compared::default() };
         }
 
         // Try again with the printed text in the page's wording. That also joins each random value of several lines
@@ -129,7 +139,7 @@ impl Excerpt<'_> {
         let to_join = unstable.iter().filter(|value| !self.unrepeatable.is_spelled_out(value, self.expected));
         let printed = comparison.as_worded(self.expected, printed, &to_join.cloned().collect::<Vec<_>>());
         if fits(&printed, comparison) {
-            return (unchanged(self.expected), Vec::new());
+            return Compared { changes: unchanged(self.expected), ..Compared::default() };
         }
 
         let parts = printed_parts(&printed, Strictness::AsSaved);
@@ -157,10 +167,8 @@ impl Excerpt<'_> {
             {
                 findings.push((last, FindingKind::Incomplete));
                 let ellipsis = vec![Change::AddedNonOutput("...\n".to_owned())];
-                return (
-                    [unchanged(&shown.concat()), ellipsis, unchanged(&trailing_blanks.concat())].concat(),
-                    findings,
-                );
+                let changes = [unchanged(&shown.concat()), ellipsis, unchanged(&trailing_blanks.concat())];
+                return Compared { changes: changes.concat(), findings, last_match: None };
             }
         }
 
@@ -168,14 +176,16 @@ impl Excerpt<'_> {
             findings.push((0, FindingKind::TooLongToAlign));
             // Without an ellipsis, an ordinary diff can take the place of the alignment.
             if alignment.floating.is_empty() {
-                return (comparison.align(&expected, &printed), findings);
+                let changes = comparison.align(&expected, &printed);
+                return Compared { changes, findings, last_match: None };
             }
             alignment.give_up();
         }
 
+        let last_match = alignment.last_match(&parts, &mut comparison.bindings);
         let (changes, unmatched) = alignment.into_changes(&expected, &parts, comparison);
         findings.extend(unmatched.into_iter().map(|index| (index, FindingKind::Unmatched)));
-        (changes, findings)
+        Compared { changes, findings, last_match }
     }
 
     /// Selects the shown and the printed lines that are compared. `start` is an empty part for the extra first entry.
