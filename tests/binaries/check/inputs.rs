@@ -4,9 +4,9 @@ use std::fs;
 
 use tempfile::TempDir;
 use testutils::cluster::Cluster;
-use testutils::process::{Exited, console, run};
+use testutils::process::{Exited, console, hsmd, program_path, run};
 
-use super::page::{assert_has, fenced};
+use super::page::{Page, assert_has, fenced};
 
 const SETUP: &str = "createUser CU alice crypto123\n";
 const SESSION: &str = "aws-cloudhsm>loginHSM CU alice crypto123\nloginHSM success on server 0(127.0.1.1)\n";
@@ -145,4 +145,20 @@ impl Home {
     fn read(&self, name: &str) -> Vec<u8> {
         fs::read(self.0.path().join(name)).unwrap()
     }
+}
+
+#[test]
+fn a_page_on_the_cluster_of_hsmd_exec_overwrites_no_file_of_the_user() {
+    let page = Page::new(fenced(
+        "Command: loginHSM -u CU -s app -p password1\nCommand: genSymKey -t 31 -s 16 -l key\n\
+         aws-cloudhsm>loginHSM CU app password1\naws-cloudhsm>getAttribute 6 3 out.txt",
+    ));
+    let file = page.0.path().join("out.txt");
+    fs::write(&file, "precious").unwrap();
+
+    let mut exec =
+        hsmd(&["exec", "--", "sh", "-c", r#""$0" check --config "$CLOUDHSM_CONSOLE_CONFIG" page.md"#]);
+    let checked = run(exec.arg(program_path("cloudhsm_mgmt_util")).current_dir(&page.0), "").with_code(0);
+    assert_has(&(checked.stdout + &checked.stderr), "ran 4 commands");
+    assert_eq!(fs::read_to_string(file).unwrap(), "precious");
 }

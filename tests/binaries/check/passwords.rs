@@ -4,6 +4,7 @@ use std::process::Command;
 
 use testutils::process::{cli, console, kmu, run};
 
+use super::page::{Page, assert_has};
 use super::{Kept, check};
 
 const SECRET: &str = "secret123";
@@ -121,4 +122,12 @@ fn report(transcript: &str) -> String {
     let junit = Kept::new("");
     let ended = check(&["--dev", "1", "--junit", junit.path(), Kept::new(transcript).path()]).with_code(1);
     [ended.stdout, ended.stderr, junit.read()].concat()
+}
+
+#[test]
+fn a_diff_hides_the_password_of_a_quoted_shell_command() {
+    let session = format!("$ ssh host \"pkcs11-tool --login -p {SECRET}\"\naws-cloudhsm>listUsers\nWrong.");
+    let report = Page::of(&[&session]).report(&[], 1);
+    assert_has(&report, "pkcs11-tool --login -p ***");
+    assert_hidden(&report);
 }
