@@ -280,7 +280,7 @@ pub(crate) enum FindingKind {
 
     #[error("note: what this command writes to standard output is not compared; {USE_FILE}")]
     UncomparedStdout,
-    /// The run has stopped on a lasting cluster. The text says how to end the fault.
+    /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
     #[error("note: an injected fault outlives this check; {0}")]
     StandingFault(String),
     #[error("skipped, as it is a setup file")]

@@ -76,7 +76,7 @@ pub(crate) struct Log {
     pub(super) current: Option<usize>,
     /// The index in `commands` of the command that has not ended yet. `None` between commands, also while a blank line
     /// is handled.
-    running: Option<usize>,
+    pub(super) running: Option<usize>,
     /// Whether the current session has no entry yet.
     is_at_start: bool,
 }

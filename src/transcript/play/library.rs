@@ -5,7 +5,7 @@
 
 use std::cell::RefCell;
 
-use super::recorder::Recorder;
+use super::recorder::{Recorder, record_comment};
 use super::sessions;
 use crate::console::Console;
 use crate::shell::{OnError, Shell, Tool};
@@ -120,7 +120,7 @@ pub(super) fn record_with(
         section.start_at_first_fault();
         journal.log().current = None;
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
-            journal.comment(number, line, &mut stage);
+            record_comment(&journal, stop_rule.for_session(testbed), number, line, &mut stage);
             check_directives()?;
         }
 

@@ -18,7 +18,7 @@ use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Command, Journal, Mark};
-use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
+use crate::transcript::line::{LineKind, is_command_input, is_deleting_directive, is_deletion, redacted};
 use protocol::Secret;
 
 /// Wraps a [`Script`], and records each line of input behind the prompt that took it.
@@ -117,14 +117,11 @@ impl<'a> Recorder<'a> {
         for (number, line) in (self.offset + self.lines_recorded + 1..).zip(lines) {
             let line = line.trim_start();
             let kind = LineKind::of(line);
-            if kind == LineKind::Directive && !self.has_ended && self.deletions.contains(&number) {
-                self.has_ended = self.stops_before_deletion(number);
-            }
             if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
             } else if kind.is_comment_or_directive() {
-                self.journal.comment(number, line, self.stage);
+                record_comment(&self.journal, self.stop_rule, number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
                 self.journal.log().not_played(number, without_secrets(self.tool, line));
             }
@@ -144,24 +141,45 @@ impl<'a> Recorder<'a> {
         self.lines_recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
     }
+}
 
-    /// Returns whether the recording must stop before the deletion in the line with this number, and records the reason
-    /// if so. A script expects no failure, so every failure above the deletion is new.
-    fn stops_before_deletion(&self, number: usize) -> bool {
-        if !self.stop_rule.heeds_failures() {
-            return false;
-        }
-        let mut log = self.journal.log();
-        let failed = log.commands.iter().find(|command| command.makes_deletions_unsafe());
-        let reason = match (failed, log.unplayed.first()) {
-            (Some(command), _) => FindingKind::DeletionBelowFailure(command.number),
-            (None, Some(line)) => FindingKind::DeletionBelowDoubt(line.number),
-            (None, None) => return false,
-        };
-        log.findings.extend([reason.at(number), FindingKind::Stopped.at(number)]);
-        log.has_stopped = true;
-        true
+/// Records a comment of a script. If the comment is a directive, it runs, unless the recording has stopped or must stop
+/// before it.
+pub(super) fn record_comment(
+    journal: &Journal,
+    rule: StopRule,
+    number: usize,
+    line: &str,
+    stage: &mut dyn Stage,
+) {
+    let has_stopped = journal.log().has_stopped;
+    if let Some(directive) = Directive::in_line(line)
+        && (has_stopped
+            || (is_deleting_directive(&directive) && stops_before_deletion(journal, rule, number)))
+    {
+        journal.log().keep(line);
+        journal.log().not_played(number, redacted(line));
+    } else {
+        journal.comment(number, line, stage);
     }
+}
+
+/// Returns whether the recording must stop before the deletion in the line with this number, and records the reason
+/// if so. A script expects no failure, so every failure above the deletion is new.
+fn stops_before_deletion(journal: &Journal, rule: StopRule, number: usize) -> bool {
+    if !rule.heeds_failures() {
+        return false;
+    }
+    let mut log = journal.log();
+    let failed = log.commands.iter().find(|command| command.makes_deletions_unsafe());
+    let reason = match (failed, log.unplayed.first()) {
+        (Some(command), _) => FindingKind::DeletionBelowFailure(command.number),
+        (None, Some(line)) => FindingKind::DeletionBelowDoubt(line.number),
+        (None, None) => return false,
+    };
+    log.findings.extend([reason.at(number), FindingKind::Stopped.at(number)]);
+    log.has_stopped = true;
+    true
 }
 
 /// Returns the text by which a report quotes a line that was not played. A command is quoted without its password. Any
@@ -206,7 +224,8 @@ impl Console for Recorder<'_> {
         self.record_input(prompt, by_ref(&input));
         // `record_input` has just run the directives above this line. If a directive has failed, or the recording has
         // stopped before it, the line must not run.
-        if self.has_ended || self.journal.log().has_error() {
+        let has_stopped = self.journal.log().has_stopped;
+        if has_stopped || self.journal.log().has_error() {
             return Input::Ended;
         }
         if let Input::Given(line) = &input
@@ -214,7 +233,7 @@ impl Console for Recorder<'_> {
         {
             let number = self.offset + self.lines_recorded;
             let is_deletion = self.deletions.contains(&number);
-            if is_deletion && self.stops_before_deletion(number) {
+            if is_deletion && stops_before_deletion(&self.journal, self.stop_rule, number) {
                 self.exhausted_at = Some(self.journal.mark());
                 return Input::Ended;
             }

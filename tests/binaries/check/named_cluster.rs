@@ -46,7 +46,12 @@ fn nothing_deletes_a_key_whose_export_has_failed_or_not_run() {
         }
     }
 
-    for deletion in ["#! server all lacks key 6", "#! tool key_mgmt_util\n#! server all lacks key 6"] {
+    for deletion in [
+        "#! server all lacks key 6",
+        "#! tool key_mgmt_util\n#! server all lacks key 6",
+        "#! server all lacks key 6\n#! tool key_mgmt_util",
+        "deleteUser CU bob\n#! server all lacks key 6\n#! tool key_mgmt_util",
+    ] {
         fs::write(cluster.path("../script"), format!("getKeyInfo 99\n{deletion}\nlistUsers\n")).unwrap();
         assert_has(
             &beside(&cluster, &format!("{CHECK} --update script")).stderr,
@@ -86,6 +91,23 @@ fn a_stop_names_the_command_that_ends_an_earlier_files_fault() {
     beside(&cluster, between(&log, "page.md: note: an injected fault outlives this check; `", "`"))
         .with_code(0);
     assert!(has_key(&cluster));
+}
+
+#[test]
+fn directives_run_below_a_failure_only_if_the_page_expects_that_failure() {
+    let cluster = Cluster::populated(1);
+    let directives = "<!--\n#! setup loginHSM CO admin password1\n#! setup createUser CU zed password1\n\
+        #! server 0 is slow by 1 ms\n-->\n";
+    let expected = format!("<!-- #! output -->\n{}", fenced("...\n[..] failed[..]\n..."));
+
+    for (output, code) in [("", 1), (&expected, 0)] {
+        let page =
+            [&fenced("aws-cloudhsm>getKeyInfo 99"), directives, output, &fenced("aws-cloudhsm>listUsers")];
+        let log = check(&cluster, &page.concat(), "").with_code(code).stderr;
+
+        assert_eq!(cluster.play("listUsers\n").stdout.contains("zed"), code == 0, "{log}");
+        assert_eq!(log.contains("server 0 is back"), code == 0, "{log}");
+    }
 }
 
 #[test]

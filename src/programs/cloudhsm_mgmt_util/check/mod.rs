@@ -251,6 +251,8 @@ impl CheckArguments {
         if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.has_safety_stops())
         {
             stopped_by.get_or_init(|| checked.case.name.clone());
+        }
+        if stopped_by.get().is_some() || later.is_empty() {
             checked.case.findings.extend(hsms.take_standing_faults());
         }
         checked

@@ -15,10 +15,11 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
+use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
 use crate::cmu::{self, Caution, OnRefusal};
-use crate::testbed::SessionOptions;
+use crate::testbed::{Directive, SessionOptions};
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::Strictness;
@@ -222,12 +223,22 @@ impl<S: Stage> Player<S> {
             && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1, self.stop_rule)
     }
 
-    /// Returns whether the line at this index is a directive that deletes something, and must not run. Other directives
-    /// run even directly below a failed command, because they may end a fault.
+    /// Returns whether the line at this index is a directive that would change the cluster, although the run must stop.
     fn stops_before_directive(&mut self, at: usize) -> bool {
-        self.kind(at) == LineKind::Directive
-            && self.is_deletion(at)
-            && (self.has_diverged() || self.stops_before_deletion(at))
+        // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where the command has no result yet.
+        if self.kind(at) != LineKind::Directive || self.journal.log().running.is_some() {
+            return false;
+        }
+        if self.is_deletion(at) {
+            return self.has_diverged() || self.stops_before_deletion(at);
+        }
+
+        let may_do_harm = match self.parsed_lines.get(at).and_then(ParsedLine::directive) {
+            Some(Directive::Fault(fault)) => fault.what != FaultKind::Door(ConnectionFault::Open),
+            other => matches!(other, Some(Directive::Setup(_))),
+        };
+        // If the command's expected output follows, it is too early to tell whether a failure was expected.
+        may_do_harm && !self.stands_above_output(at, self.end) && self.has_diverged()
     }
 
     fn is_deletion(&self, at: usize) -> bool {
