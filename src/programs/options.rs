@@ -109,7 +109,7 @@ pub(super) fn means_standard_input(program: &str, script: &Path) -> bool {
     if script.as_os_str() != "-" {
         return false;
     }
-    if script.exists() {
+    if script.exists() && !script.is_dir() {
         console::warn(program, &["note: reading the file named -, not standard input"]);
         return false;
     }

@@ -46,6 +46,8 @@ pub struct Script<R, W> {
     later_sources: VecDeque<Source<R>>,
     /// Set if `input` is a [`Source`] that is a file, which its own `quit` ends.
     is_in_file: bool,
+    /// Set if any [`Source`] is standard input, even one that has been read already.
+    has_stdin_source: bool,
     directory: ScriptDirectory,
     carry_over: CarryOver,
     output: Output<W>,
@@ -114,6 +116,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             input: BufReader::new(Utf8Reader::new(input)),
             later_sources: VecDeque::new(),
             is_in_file: false,
+            has_stdin_source: false,
             directory: ScriptDirectory::default(),
             carry_over: CarryOver::default(),
             output: Output::new(output, Format::Text),
@@ -145,6 +148,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             input: self.input,
             later_sources: self.later_sources,
             is_in_file: self.is_in_file,
+            has_stdin_source: self.has_stdin_source,
             directory: self.directory,
             carry_over: self.carry_over,
             output: Output::new(output, format),
@@ -467,7 +471,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn reads_standard_input(&self) -> bool {
-        self.origin == Some(Origin::StandardInput) || self.later_sources.iter().any(Source::is_standard_input)
+        self.origin == Some(Origin::StandardInput) || self.has_stdin_source
     }
 
     fn is_lost(&self) -> bool {

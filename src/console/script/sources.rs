@@ -92,6 +92,7 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Makes the script read these sources in place of its input.
     #[must_use]
     pub(in crate::console) fn reading(mut self, sources: Vec<Source<R>>) -> Self {
+        self.has_stdin_source = sources.iter().any(Source::is_standard_input);
         self.later_sources = sources.into();
         self.begin_next_source();
         self
@@ -142,7 +143,8 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Prints the text that `warning` returns for the name of the next source, if any.
     fn warn_of(&self, warning: fn(&CarryOver, &str) -> Option<String>) {
-        if let (Some(name), Some(next)) = (self.name(), self.later_sources.front())
+        let name = self.name().unwrap_or("stdin");
+        if let Some(next) = self.later_sources.front()
             && let Some(text) = warning(&self.carry_over, &next.name)
         {
             report(&make_safe_for_expect(&format!("{name}: warning: {text}")));

@@ -172,9 +172,11 @@ fn nothing_else_reads_the_standard_input_of_a_dash() {
     let twice = run(&mut console(&["--dev=1", "-f", "-", "-f", "-"]), "").with_code(2).stderr;
     assert!(twice.contains("only once"), "{twice}");
 
-    let options = ["--dev=1", "-c", "loginHSM PRECO admin -fd 0", "-f", "-"];
-    let log = run(&mut console(&options), "listUsers\n").with_code(1).stderr;
-    assert!(log.contains("standard input carries the commands"), "{log}");
+    let login = "--command=loginHSM PRECO admin -fd 0";
+    for sources in [[login, "--file=-"], ["--file=-", login]] {
+        let log = run(console(&["--dev=1"]).args(sources), "listUsers\n").with_code(1).stderr;
+        assert!(log.contains("standard input carries the commands"), "{log}");
+    }
 }
 
 #[test]
