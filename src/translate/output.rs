@@ -22,6 +22,23 @@ const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
 /// be shorter, but would keep `sh -e` from stopping there.
 const REMEMBER_FAILURE: &str = "cli_status=$?\n[ \"$cli_status\" -eq 0 ] || cli_failure=$cli_status\n";
 
+/// How a script with several calls remembers that one of them has failed.
+struct FailureStyle {
+    variable: &'static str,
+    /// The text at the end of each call's command line.
+    on_failure: &'static str,
+    /// The lines below each call.
+    below: &'static str,
+}
+
+/// The style for a single file, whose sessions all run, even under `sh -e`.
+const ON_CALL: FailureStyle =
+    FailureStyle { variable: "cli_status", on_failure: " || cli_status=$?", below: "" };
+
+/// The style for a procedure of several files, which `sh -e` stops after the first session that fails.
+const BELOW_CALL: FailureStyle =
+    FailureStyle { variable: "cli_failure", on_failure: "", below: REMEMBER_FAILURE };
+
 /// The line that passes on a remembered failure. It does not exit after a success, because the user may append steps to
 /// the script, or source it.
 const EXIT_AFTER_FAILURE: &str = "[ \"$cli_failure\" -eq 0 ] || exit \"$cli_failure\"\n";
@@ -43,13 +60,15 @@ impl Translation {
         let remembers_failure =
             self.sources.len() > 1 && self.sources.iter().all(|source| source.shell.is_none());
 
+        let style = if self.sources.len() > 1 { &BELOW_CALL } else { &ON_CALL };
+
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
             let Rendered { mut text, has_exit } = match &source.shell {
                 Some(shell) => {
                     Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
                 }
-                None => standalone(source, sessions),
+                None => standalone(source, sessions, style),
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -110,21 +129,21 @@ fn in_subshell(script: &str) -> String {
 ///
 /// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
 /// on as the old tools do, and exits with that failure's status.
-fn standalone(source: &Source, sessions: &[Translated]) -> Rendered {
+fn standalone(source: &Source, sessions: &[Translated], style: &FailureStyle) -> Rendered {
     // A comment or a blank line is `Same` with no lines. A session that has nothing else needs no call.
     let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
     let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
-    let on_failure = if has_several_calls { " || cli_status=$?" } else { "" };
+    let [on_failure, below] = if has_several_calls { [style.on_failure, style.below] } else { ["", ""] };
 
     let todos = source.flagged.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     // Without a call, the comments stand in the script itself, where nothing needs a backslash.
     let no_special = "";
     let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        if needs_call(new) { call(old, new, on_failure) } else { body(old, new, no_special) }
+        if needs_call(new) { call(old, new, on_failure) + below } else { body(old, new, no_special) }
     });
     let mut text: String = todos.chain(calls).collect();
     if has_several_calls {
-        text = format!("cli_status=0\n{text}exit \"$cli_status\"\n");
+        text = format!("{variable}=0\n{text}exit \"${variable}\"\n", variable = style.variable);
     }
     Rendered { text, has_exit: has_several_calls }
 }
