@@ -12,7 +12,7 @@ use hsmd::provisioning::direct_clone::{self, NewClone};
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
-use hsmd::provisioning::restore;
+use hsmd::provisioning::placement;
 use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
@@ -149,7 +149,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                 let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
                 if let Some(warning) =
-                    restore::collision_warning(&dir.path, &new, &backup, first_node, &options)
+                    placement::collision_warning(&dir.path, &new, &backup, first_node, &options)
                 {
                     report(&format!("hsmd: warning: {warning}"));
                 }

@@ -1,12 +1,11 @@
 //! `hsmd restore`: brings a cluster back from its backup, at the same addresses.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use files::shell_argument;
 use hsmd::provisioning::restore::restore;
-use hsmd::storage::directory::present_hsm_directories;
+use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
 use super::error::HsmdError;
 use super::next;
@@ -31,20 +30,13 @@ pub(super) struct RestoreArguments {
 pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
     // Read the backup first, so that nobody is told to stop a cluster for a backup that cannot be restored.
     let backup = backup::read_to_restore(&arguments.file, arguments.key_file.as_deref())?;
-    let dir = target_of(&arguments.dir);
-    if !present_hsm_directories(&dir).is_empty() {
+    let dir = &arguments.dir;
+    if dir.join(CONFIG).exists() && !present_hsm_directories(dir).is_empty() {
         return Err(arguments.cluster_in_the_way(&dir.canonicalize()?));
     }
 
     ignore_signals()?;
-    next::print_restoration_steps(&dir, &restore(&dir, &backup)?)
-}
-
-/// Follows a symbolic link, such as systemd's `/var/lib/hsmd`, even if its target has just been moved away.
-fn target_of(dir: &Path) -> PathBuf {
-    // `components` removes a final slash, with which the path would not name the link itself.
-    let dir = dir.components().as_path();
-    fs::read_link(dir).map_or_else(|_| dir.to_owned(), |target| dir.with_file_name(target))
+    next::print_restoration_steps(dir, &restore(dir, &backup)?)
 }
 
 impl RestoreArguments {
@@ -59,9 +51,12 @@ impl RestoreArguments {
             Err(_) => shell_argument(file),
         };
 
+        // The restoration should know of a link, because it looks for related clusters beside that link too.
+        let is_link = self.dir.components().as_path().is_symlink();
+        let dir = shell_argument(if is_link { &self.dir } else { cluster });
         let cluster = shell_argument(cluster);
         let mut commands = format!(
-            "  mv {cluster} {}\n  hsmd restore {cluster} {}",
+            "  mv {cluster} {}\n  hsmd restore {dir} {}",
             shell_argument(&unused),
             after_move(&self.file)
         );

@@ -54,12 +54,46 @@ fn the_printed_steps_replace_a_cluster_behind_a_link_and_keep_its_files() {
 }
 
 #[test]
+fn relatives_count_beside_a_link_and_beside_its_target() {
+    let home = Cluster::new(1);
+    let (net, port) = unused_net();
+    let script = format!(
+        "hsmd cluster init disk/prod --nodes 1 --net {net}.0 --port {port}; ln -s disk/prod prod; hsmd backup prod b
+         hsmd cluster clone prod disk/one; hsmd cluster clone prod two; hsmd cluster clone prod/hsm0 far/three
+         hsmd restore prod b 2>&1 | tail -n 2 | sh -e"
+    );
+
+    beside(&home, &script).with_code(0);
+
+    let nodes = ["disk/one", "two", "far/three", "prod"].map(|name| members(&home, name)[0][..1].to_owned());
+    assert_eq!(nodes, ["1", "2", "3", "3"]);
+}
+
+#[test]
+fn members_with_one_port_never_listen_on_all_interfaces() {
+    let home = Cluster::new(1);
+    let port = unused_ports(2);
+    let script = format!(
+        "hsmd cluster init prod --nodes 2 --net 10.0.2.0 --port {port}
+         hsmd cluster add-member prod --host hsm.example --port {}
+         hsmd backup prod/hsm2 b; hsmd restore new b",
+        port + 1
+    );
+
+    beside(&home, &script).with_code(0);
+
+    let listen =
+        |number| read_settings(&home.path(&format!("../new/hsm{number}"))).unwrap().listen.ip().to_string();
+    assert_eq!([0, 1, 2].map(listen), ["10.0.2.1", "10.0.2.2", "0.0.0.0"]);
+}
+
+#[test]
 fn only_an_absent_or_empty_directory_is_filled() {
     let home = Cluster::new(1);
-    beside(&home, "hsmd backup cluster backup; mkdir empty full; touch full/file; ln -s gone link")
-        .with_code(0);
+    beside(&home, "hsmd backup cluster backup; mkdir -p empty full/hsm1; ln -s gone link").with_code(0);
     for (directory, code) in [("empty", 0), ("link/", 0), ("full", 1), ("cluster/hsm1", 2)] {
-        beside(&home, &format!("hsmd restore {directory} backup")).with_code(code);
+        let log = beside(&home, &format!("hsmd restore {directory} backup")).with_code(code).stderr;
+        assert!(!log.contains("mv "), "{log}");
         assert_eq!(home.path(&format!("../{directory}/hsm0")).exists(), code == 0, "{directory}");
     }
 }

@@ -5,7 +5,7 @@
 //! the clone or beside the source.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
 use super::addresses::is_in_use;
 use super::backup::{BackupDefect, read_hsm};
@@ -19,6 +19,7 @@ use super::relatives::relatives;
 use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
 };
+use crate::storage::private_files::parent;
 use crate::storage::settings::HashCost;
 use files::shell_argument;
 use hsm::Hsm;
@@ -109,14 +110,16 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     Ok(read_settings(&dir.join("hsm0"))?.members)
 }
 
-/// Returns the resolved directory of the cluster that `source` is, or is a member of.
+/// Returns the directory of the cluster that `source` is, or is a member of.
 fn cluster_of(source: &Path) -> PathBuf {
-    let mut directory = source.canonicalize().unwrap_or_else(|_| source.to_owned());
-    let name = directory.file_name().unwrap_or_default().to_string_lossy();
-    if member_number(&name).is_some() && directory.join(SETTINGS).exists() {
-        directory.pop();
+    // The path may be `.` or a link, so that only the resolved path ends in the member's name.
+    for path in [path::absolute(source), source.canonicalize()].into_iter().flatten() {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        if member_number(&name).is_some() && path.join(SETTINGS).exists() {
+            return parent(&path).to_owned();
+        }
     }
-    directory
+    source.to_owned()
 }
 
 /// Returns the parameters of a clone of `nodes` HSMs. What `wanted` leaves open is chosen so that no address is taken.
@@ -139,7 +142,7 @@ fn choose_addresses(
     };
 
     // If the user has named a net that is taken, another net is the remedy, and not another port. That does not hold if
-    // a neighbour has its port on every net.
+    // another cluster listens on all interfaces.
     let has_fixed_port =
         wanted.port.is_some() || (wanted.net.is_some() && !neighbours.is_any_on_all_interfaces());
     if !has_fixed_port && let Some(free) = neighbours.on_free_port(&cluster, wanted.net, options) {

@@ -27,7 +27,7 @@ mod local_hsms;
 pub mod member;
 pub mod member_list;
 pub mod pki;
-mod placement;
+pub mod placement;
 pub mod rejoin;
 mod relatives;
 mod replaced_file;

@@ -1,14 +1,15 @@
-//! Keeps a new clone apart from its source and its [relatives](super::relatives). This module chooses free addresses
-//! and node IDs, and describes the collisions of a clone that has been given others.
+//! Keeps a new clone apart from its source and its *relatives*, the other clusters of its clone family that lie
+//! nearby. This module chooses free addresses and node IDs, and describes the collisions of a clone that has others.
 
 use std::iter;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use super::addresses::{Addresses, is_in_use};
+use super::backup::Backup;
 use super::clone::next_node_id;
 use super::init::{InitError, NewCluster, Options, members};
-use super::relatives::Relative;
+use super::relatives::{Relative, relatives};
 use crate::storage::directory::CONFIG;
 use files::shell_argument;
 use protocol::device::Member;
@@ -23,6 +24,21 @@ const PORT_STEP: usize = 100;
 
 /// The highest port that is tried.
 const LAST_PORT: u16 = 9999;
+
+/// Returns a warning if the cluster that [`clone_cluster_with`](super::clone::clone_cluster_with) has created from these
+/// arguments has an address or a node ID that is taken. That is no error, because the cluster may replace a lost one.
+#[must_use]
+pub fn collision_warning(
+    dir: &Path,
+    new: &NewCluster,
+    backup: &Backup,
+    first_node: Option<u32>,
+    options: &Options,
+) -> Option<String> {
+    let source = &backup.settings;
+    let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
+    neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
+}
 
 /// The clusters whose addresses and node IDs a new clone should avoid.
 pub(super) struct Neighbours {

@@ -27,10 +27,13 @@ pub(super) struct Relative {
 /// Whatever cannot be read is skipped, because most directories there have nothing to do with HSMs.
 pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
     let Some(family_key) = backup.files.get(FAMILY) else { return Vec::new() };
-    let mut seen: BTreeSet<_> = clusters.iter().filter_map(|cluster| cluster.canonicalize().ok()).collect();
+    let resolved: Vec<_> = clusters.iter().filter_map(|cluster| cluster.canonicalize().ok()).collect();
+    let mut seen: BTreeSet<_> = resolved.iter().cloned().collect();
+    // If a path is a symbolic link, relatives may lie beside the link or beside its target.
+    let places = clusters.iter().copied().chain(resolved.iter().map(PathBuf::as_path));
 
     let mut relatives = Vec::new();
-    for cluster in clusters {
+    for cluster in places.filter(|place| place.file_name().is_some()) {
         for entry in fs::read_dir(parent(cluster)).into_iter().flatten().flatten() {
             if let Some(relative) = Relative::read(cluster.with_file_name(entry.file_name()), family_key)
                 && let Ok(resolved) = relative.directory.canonicalize()
@@ -46,8 +49,7 @@ pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
 
 /// Warns if a relative has the node ID of a cluster's new member. `backup` is that of any member.
 pub(super) fn warn_of_taken_node_id(cluster: &Path, new: &MemberEntry, backup: &Backup) {
-    let Ok(cluster) = cluster.canonicalize() else { return };
-    let relatives = relatives(backup, &[&cluster]);
+    let relatives = relatives(backup, &[cluster]);
     if let Some(holder) = relatives.iter().find(|relative| relative.node_ids.contains(&new.member.node_id)) {
         tracing::warn!(
             "{} also has node ID {}; such HSMs give the same handle to different keys. To avoid that, remove the \

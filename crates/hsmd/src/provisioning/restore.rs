@@ -1,16 +1,17 @@
-//! Restores a backup file for an operator, who may have other clusters of the backup's clone family on this host.
+//! Brings a cluster back from its backup, with as many HSMs at the same addresses.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::{fs, iter};
 
 use super::addresses::is_in_use;
 use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, next_node_id, write_cluster};
-use super::init::{InitError, Names, NewCluster, Options};
-use super::placement::Neighbours;
+use super::init::{InitError, Names};
 use super::relatives::{node_id_after, relatives};
 use super::roster::{own_listen_address, shared_listen_address};
 use crate::storage::private_files::Durability;
+use crate::storage::settings::Settings;
 use protocol::device::Member;
 
 /// A cluster that has been restored.
@@ -50,14 +51,14 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
     if members.is_empty() {
         return Err(InitError::Nodes(0).into());
     }
-    let listen_address =
-        if backup.settings.listen.ip().is_unspecified() { shared_listen_address } else { own_listen_address };
+    let listen_address = |member: &Member| listen_address(member, &backup.settings);
     let sockets: Vec<_> = members.iter().map(listen_address).collect::<Result<_, _>>()?;
     if let Some(taken) = sockets.iter().find(|socket| is_in_use(**socket)) {
         return Err(RestoreError::AddressInUse(*taken));
     }
 
-    let mut relatives = relatives(backup, &[dir]);
+    let target = target_of(dir);
+    let mut relatives = relatives(backup, &[dir, &target]);
     let first_node = next_node_id(&members).max(node_id_after(&relatives));
     if first_node > MAX_FIRST_NODE {
         return Err(InitError::FirstNode(first_node).into());
@@ -65,7 +66,7 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
     for (member, node_id) in members.iter_mut().zip(first_node..) {
         member.node_id = node_id;
     }
-    write_cluster(dir, backup, &members, listen_address, Names::Random, Durability::Durable)?;
+    write_cluster(&target, backup, &members, listen_address, Names::Random, Durability::Durable)?;
 
     relatives.retain(|relative| sockets.iter().any(|socket| relative.addresses.overlaps(*socket)));
     Ok(Restoration {
@@ -74,17 +75,23 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
     })
 }
 
-/// Returns a warning if the cluster that [`clone_cluster_with`](super::clone::clone_cluster_with) has created from these
-/// arguments has an address or a node ID that is taken. That is no error, because the cluster may replace a lost one.
-#[must_use]
-pub fn collision_warning(
-    dir: &Path,
-    new: &NewCluster,
-    backup: &Backup,
-    first_node: Option<u32>,
-    options: &Options,
-) -> Option<String> {
-    let source = &backup.settings;
-    let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
-    neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
+/// Returns where a member listens. A backup has only the settings of one HSM, so the others are taken to be like it.
+/// But two HSMs with the same port cannot both listen on all interfaces.
+fn listen_address(member: &Member, settings: &Settings) -> Result<SocketAddr, InitError> {
+    let has_own_port = settings.members.iter().filter(|other| other.port == member.port).count() == 1;
+    if settings.listen.ip().is_unspecified() && has_own_port {
+        shared_listen_address(member)
+    } else {
+        own_listen_address(member)
+    }
+}
+
+/// Follows symbolic links, such as systemd's `/var/lib/hsmd`, even if their target has just been moved away.
+fn target_of(dir: &Path) -> PathBuf {
+    const MAX_LINKS: usize = 40;
+    let follow = |link: &PathBuf| {
+        // `components` removes a final slash, with which the path would not name the link itself.
+        Some(link.with_file_name(fs::read_link(link.components()).ok()?))
+    };
+    iter::successors(Some(dir.to_owned()), follow).take(MAX_LINKS).last().unwrap_or_default()
 }
