@@ -7,7 +7,7 @@ use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::is_cluster_directory;
 
 use super::error::HsmdError;
-use super::members::usable_members;
+use super::members::for_each_member;
 use super::print;
 use crate::console::report;
 use crate::plural::counted;
@@ -35,14 +35,11 @@ pub(super) fn run(dir: &Path, out: &Path, key_file: Option<PathBuf>) -> Result<(
 /// Backs up the best member. A nightly job must leave a backup, so problems of the members fail the command only after
 /// the file is written.
 fn back_up_cluster(dir: &Path, out: &Path, key_file: &Path) -> Result<(), HsmdError> {
-    let (members, mut errors) = usable_members(dir)?;
     let mut candidates = Vec::new();
-    for member in members {
-        match Candidate::read(member.directory) {
-            Ok(candidate) => candidates.push(candidate),
-            Err(error) => errors.push(error),
-        }
-    }
+    let reading =
+        for_each_member(dir, |member| Candidate::read(&member.directory).map(|it| candidates.push(it)));
+    let mut errors = Vec::from_iter(reading.err());
+
     candidates.sort_by_key(Candidate::drawbacks);
     let mut candidates = candidates.into_iter();
     let Some(chosen) = candidates.next() else {
@@ -62,10 +59,10 @@ fn back_up_cluster(dir: &Path, out: &Path, key_file: &Path) -> Result<(), HsmdEr
 }
 
 impl Candidate {
-    fn read(directory: PathBuf) -> Result<Self, HsmdError> {
-        let is_running = is_served(&directory).unwrap_or_default();
-        let backup = Backup::of(&directory)?;
-        Ok(Self { directory, is_running, defect: backup.verify().err(), backup })
+    fn read(directory: &Path) -> Result<Self, HsmdError> {
+        let is_running = is_served(directory).unwrap_or_default();
+        let backup = Backup::of(directory)?;
+        Ok(Self { directory: directory.to_owned(), is_running, defect: backup.verify().err(), backup })
     }
 
     /// Returns what speaks against this backup, the gravest first: it cannot be restored, it has any defect, or its HSM
@@ -81,7 +78,7 @@ impl Candidate {
         let name = other.directory.display();
         if self.backup.hsm.lacks_key_changes_of(&other.backup.hsm) {
             report(&format!(
-                "hsmd: warning: {name} has new, changed or deleted keys, and the backup lacks those changes"
+                "hsmd: warning: {name} has new, changed or deleted keys that this backup misses; back up that HSM too"
             ));
         }
 
@@ -89,7 +86,7 @@ impl Candidate {
             if other.is_running || !self.is_running {
                 return Err(HsmdError::UsersDiffer(self.directory.clone(), other.directory.clone()));
             }
-            report(&format!("hsmd: warning: {name} is stopped, and has other users than the backup"));
+            report(&format!("hsmd: warning: {name} is stopped, and its users differ from the backup's"));
         }
         Ok(())
     }

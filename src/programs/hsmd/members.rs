@@ -2,32 +2,29 @@
 
 use std::path::Path;
 
-use hsmd::provisioning::member_list::{ListedMember, list_members};
+use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
+use hsmd::serving::socket::is_served;
 
 use super::error::HsmdError;
 
-/// Calls `work` for each member that has its directory and its settings. Afterwards, fails with the errors of `work`,
-/// and with the defects of the other members.
+/// Calls `work` for each member that can be used. Afterwards, fails with the errors of `work`, and with the
+/// members' defects.
 pub(super) fn for_each_member(
     cluster: &Path,
     mut work: impl FnMut(&ListedMember) -> Result<(), HsmdError>,
 ) -> Result<(), HsmdError> {
-    let (members, mut errors) = usable_members(cluster)?;
-    for member in &members {
-        errors.extend(work(member).err());
-    }
-    HsmdError::of_all(errors)
-}
-
-/// Returns the members that have their directory and their settings, and an error for each other member.
-pub(super) fn usable_members(cluster: &Path) -> Result<(Vec<ListedMember>, Vec<HsmdError>), HsmdError> {
-    let mut usable = Vec::new();
     let mut errors = Vec::new();
     for member in list_members(cluster)? {
-        match member.settings {
-            Ok(_) => usable.push(member),
-            Err(defect) => errors.push(defect.into()),
+        let is_usable = match member.settings {
+            Ok(_) => true,
+            // A running HSM has read its settings before they were damaged.
+            Err(MemberDefect::UnreadableSettings(_)) => is_served(&member.directory).unwrap_or_default(),
+            Err(_) => false,
+        };
+        if is_usable {
+            errors.extend(work(&member).err());
         }
+        errors.extend(member.settings.err().map(HsmdError::from));
     }
-    Ok((usable, errors))
+    HsmdError::of_all(errors)
 }

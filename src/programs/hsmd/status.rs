@@ -48,7 +48,7 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 }
 
 fn row(hsm: &ListedMember, state: &str) -> [String; 4] {
-    let [node, address] = match &hsm.member {
+    let [node, address] = match &hsm.entry {
         Some(member) => [member.node_id.to_string(), format!("{}:{}", member.hostname, member.port)],
         None => ["?", "?"].map(str::to_owned),
     };

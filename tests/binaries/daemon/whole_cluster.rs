@@ -38,7 +38,7 @@ fn a_backup_prefers_a_running_member_and_is_written_even_if_the_members_differ()
     assert!(back_up(&cluster, 1)[2].contains("cluster/hsm0 and cluster/hsm1 have different users"));
 
     cluster.stop(0);
-    let warning = "hsmd: warning: cluster/hsm0 is stopped, and has other users than the backup\n";
+    let warning = "hsmd: warning: cluster/hsm0 is stopped, and its users differ from the backup's\n";
     assert_eq!(back_up(&cluster, 0), ["hsm1", "6 users, 2 keys", warning]);
 
     cluster.stop(1);
@@ -90,6 +90,21 @@ fn a_broken_member_is_named_and_the_others_are_served() {
             );
         }
     }
+}
+
+#[test]
+fn a_running_member_is_unlocked_despite_damaged_settings() {
+    let cluster = Cluster::running(2);
+    let ended =
+        beside(&cluster, "echo > cluster/hsm0/hsmd.json; hsmd unlock cluster PRECO admin").with_code(1);
+    assert_eq!(ended.stdout.matches("Unlocked").count(), 2, "{}", ended.stderr);
+}
+
+#[test]
+fn a_copied_directory_does_not_make_another_member_seem_missing() {
+    let cluster = Cluster::new(3);
+    beside(&cluster, "rm -r cluster/hsm1; cp -a cluster/hsm0 cluster/hsm1").with_code(0);
+    assert_eq!(status(&cluster, "cluster", 1).len(), 3);
 }
 
 #[test]

@@ -19,8 +19,8 @@ use protocol::device::Member;
 pub struct ListedMember {
     /// The directory that has the HSM, or should have it.
     pub directory: PathBuf,
-    /// The node ID and the address, if any settings have them.
-    pub member: Option<Member>,
+    /// The member's node ID and address, if the settings of any HSM list them.
+    pub entry: Option<Member>,
     /// The HSM's settings, or the reason why the HSM cannot be used.
     pub settings: Result<Settings, MemberDefect>,
 }
@@ -34,7 +34,7 @@ pub enum MemberDefect {
     Missing(DirectoryError),
     /// The member's settings cannot be read.
     #[error(transparent)]
-    Damaged(DirectoryError),
+    UnreadableSettings(DirectoryError),
     /// The member's directory has an HSM of another cluster.
     #[error("{}: another cluster's HSM is in the place of this member", .0.display())]
     Foreign(PathBuf),
@@ -59,18 +59,24 @@ pub fn list_members(cluster: &Path) -> Result<Vec<ListedMember>, DirectoryError>
     let mut listed: Vec<_> =
         own.map(ListedMember::read).filter(|hsm| removed.find(&hsm.name()).is_none()).collect();
 
+    // If a directory is a copy of another, both claim the same entry, and only their order can tell them apart.
+    let claims: Vec<_> = listed.iter().filter_map(|hsm| hsm.entry.clone()).collect();
+    for hsm in &mut listed {
+        hsm.entry.take_if(|entry| claims.iter().filter(|claim| *claim == entry).count() > 1);
+    }
+
     // After an interrupted addition, only some settings have the new member, so take the longest list.
     let lists = listed.iter().flat_map(|hsm| &hsm.settings).map(|it| removed.remaining(it.members.clone()));
     let mut unplaced = lists.max_by_key(Vec::len).unwrap_or_default();
     unplaced
-        .retain(|member| !listed.iter().flat_map(|hsm| &hsm.member).any(|it| it.node_id == member.node_id));
+        .retain(|member| !listed.iter().flat_map(|hsm| &hsm.entry).any(|it| it.node_id == member.node_id));
 
     // The members that no HSM has claimed by its address belong to the remaining directories, in order.
-    let claimed: Vec<_> = listed.iter().filter(|hsm| hsm.member.is_some()).map(ListedMember::name).collect();
+    let claimed: Vec<_> = listed.iter().filter(|hsm| hsm.entry.is_some()).map(ListedMember::name).collect();
     for (member, name) in unplaced.into_iter().zip(removed.directories().filter(|it| !claimed.contains(it))) {
         let directory = cluster.join(&name);
         if let Some(hsm) = listed.iter_mut().find(|hsm| hsm.directory == directory) {
-            hsm.member = Some(member);
+            hsm.entry = Some(member);
             continue;
         }
         let defect = if foreign.contains(&directory) {
@@ -78,7 +84,7 @@ pub fn list_members(cluster: &Path) -> Result<Vec<ListedMember>, DirectoryError>
         } else {
             MemberDefect::Missing(DirectoryError::HalfMade(cluster.to_owned(), name))
         };
-        listed.push(ListedMember { directory, member: Some(member), settings: Err(defect) });
+        listed.push(ListedMember { directory, entry: Some(member), settings: Err(defect) });
     }
 
     listed.sort_by_key(|hsm| member_number(&hsm.name()));
@@ -99,8 +105,8 @@ impl ListedMember {
     }
 
     fn read(directory: PathBuf) -> Self {
-        let settings = read_settings(&directory).map_err(MemberDefect::Damaged);
-        Self { directory, member: settings.as_ref().ok().and_then(own_entry).cloned(), settings }
+        let settings = read_settings(&directory).map_err(MemberDefect::UnreadableSettings);
+        Self { directory, entry: settings.as_ref().ok().and_then(own_entry).cloned(), settings }
     }
 }
 
