@@ -10,7 +10,7 @@ use wire::certificate::TrustError;
 pub(crate) enum TrustAdvice {
     /// Copy the cluster's CA certificate to this absolute path.
     CopyTo(PathBuf),
-    /// Leave the certificate alone, because another cluster than the server's needs it. The text is the advice to print.
+    /// Leave the certificate alone, because it is right for another cluster. The text is the advice to print.
     OtherCluster(String),
 }
 

@@ -46,18 +46,18 @@ impl ExpectedCluster {
 
     fn is_displaced_by(&self, server: &Server) -> bool {
         let Some(id) = server.cluster_id() else { return false };
-        let mut of_other_clusters = Vec::new();
+        let mut readable_hsms = Vec::new();
         for hsm in &self.hsms {
             match read_cluster_name(hsm) {
                 Ok(name) if cluster_id(&name) == id => return false,
-                Ok(_) => of_other_clusters.push(hsm),
+                Ok(_) => readable_hsms.push(hsm),
                 Err(_) => {}
             }
         }
 
         // The user may have added a clone's servers to the file, so only the members' addresses count.
         let dial = server.dial();
-        let settings = of_other_clusters.into_iter().filter_map(|hsm| read_settings(hsm).ok());
+        let settings = readable_hsms.into_iter().filter_map(|hsm| read_settings(hsm).ok());
         settings.flat_map(|it| it.members).any(|it| it.hostname == dial.hostname && it.port == dial.port)
     }
 }

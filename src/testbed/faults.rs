@@ -61,7 +61,7 @@ pub(crate) struct StandingFaults {
 
 impl StandingFaults {
     /// Takes note of the faults that a testbed has injected or ended.
-    pub(crate) fn follow(&mut self, testbed: &Testbed) {
+    pub(crate) fn update_from(&mut self, testbed: &Testbed) {
         match &testbed.directory {
             Some(directory) if testbed.is_lasting() => self.directory.clone_from(directory),
             Some(_) | None => return,

@@ -3,7 +3,8 @@
 //!
 //! A *development cluster* is one whose HSMs run inside a program, as they do with `--dev` or `hsmd exec`. A *test
 //! cluster* is a development cluster that this program has started or joined, or the one that `hsmd exec` provides to
-//! this program through a configuration file. Only on a test cluster can the testbed do the following:
+//! this program through a configuration file. Only on a test cluster, or on a lasting cluster that the user names in
+//! `CLOUDHSM_CLUSTER_DIR`, can the testbed do the following:
 //!
 //! * run a *set-up*, which is a list of commands that create users and keys;
 //! * start a *clone*, which is a second cluster that is created from a backup of the first;
@@ -71,7 +72,7 @@ pub struct Testbed {
     /// The development cluster, or `None` if the HSMs come from a configuration file.
     dev: Option<DevCluster>,
     clone: OnceCell<DevCluster>,
-    /// One fault injector for each server, with those of the clone last. Empty unless this is a test cluster.
+    /// One fault injector for each server, with those of the clone last. Empty if directives are refused.
     injectors: RefCell<Vec<Injector>>,
     injected: RefCell<Vec<faults::InjectedFault>>,
     /// The key handles and user IDs that `#! next` directives have chosen so far.
@@ -142,7 +143,7 @@ impl Testbed {
         self.directory.as_deref().and_then(temporary_parent).is_some()
     }
 
-    /// Returns whether the cluster has users and keys to lose, because it is neither a development cluster nor that of
+    /// Returns whether the cluster may have real users and keys, because it is not that of `--dev`, `--dev-dir` or
     /// `hsmd exec`.
     pub(crate) fn is_lasting(&self) -> bool {
         self.dev.is_none() && !self.is_temporary()

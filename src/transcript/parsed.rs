@@ -62,9 +62,8 @@ pub(crate) struct Turn {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClusterKind {
     /// A test cluster, or a lasting one that `CLOUDHSM_CLUSTER_DIR` names. So no safety stop may depend on this.
-    Test,
-    /// Any other cluster whose users and keys last.
-    Lasting,
+    WithDirectives,
+    WithoutDirectives,
 }
 
 impl ParsedLine {

@@ -107,7 +107,7 @@ impl Runbook {
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
         errors.extend(first_standard_stream(filled.parsed_lines()));
-        if cluster == ClusterKind::Lasting {
+        if cluster == ClusterKind::WithoutDirectives {
             errors.extend(first_test_only_step(filled.parsed_lines()));
         }
         errors.sort_by_key(|error| error.line);
@@ -121,7 +121,7 @@ impl Runbook {
             let Directive::SetupFile(path) = parsed.directive()? else { return None };
             Some(path.to_owned())
         };
-        self.filled(given, ClusterKind::Test).parsed_lines().filter_map(path_in).collect()
+        self.filled(given, ClusterKind::WithDirectives).parsed_lines().filter_map(path_in).collect()
     }
 
     /// Returns the file's lines, with a value in place of each placeholder that has one.

@@ -105,8 +105,10 @@ impl Hsms {
     /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
-            Source::Configured(config) if !config.testbed().supports_directives() => ClusterKind::Lasting,
-            Source::Configured(_) | Source::Development(..) => ClusterKind::Test,
+            Source::Configured(config) if !config.testbed().supports_directives() => {
+                ClusterKind::WithoutDirectives
+            }
+            Source::Configured(_) | Source::Development(..) => ClusterKind::WithDirectives,
         }
     }
 
@@ -117,7 +119,7 @@ impl Hsms {
 
     /// Says so if a lasting cluster accepts directives. The user may have set the variable only for `hsmd fault`.
     pub(super) fn note_accepted_directives(&self) {
-        if self.is_lasting() && self.kind() == ClusterKind::Test {
+        if self.is_lasting() && self.kind() == ClusterKind::WithDirectives {
             console::warn(
                 PROGRAM,
                 &[
@@ -204,7 +206,7 @@ impl Hsms {
         let work = |testbed| {
             let testbed = self.prepared(testbed, file, worker);
             let result = work(&testbed);
-            self.standing_faults().follow(&testbed);
+            self.standing_faults().update_from(&testbed);
             result
         };
         match &self.source {

@@ -159,7 +159,7 @@ impl Recording<'_> {
     /// the output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker, stop_rule: StopRule) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
-        if hsms.kind() == ClusterKind::Lasting
+        if hsms.kind() == ClusterKind::WithoutDirectives
             && let Some(error) = transcript::first_test_step(script)
         {
             return Err(error);

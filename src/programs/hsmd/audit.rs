@@ -54,9 +54,9 @@ fn print_member_log(member: &ListedMember, json: bool) -> Result<(), HsmdError> 
     let hsm = member.name();
     let mut senders = Senders::default();
     Log::open(&member.directory)?.read(|record| {
-        let sender = senders.follow(record).map(|(user_type, name)| format!("{user_type} {name}"));
+        let sender = senders.sender_of_next(record).map(|(user_type, name)| format!("{user_type} {name}"));
         let text = match sender {
-            _ if json => line::write_with_origin(record, &hsm, sender.as_deref()),
+            _ if json => line::write_with_sender(record, &hsm, sender.as_deref()),
             Some(sender) => format!("{record}HSM : {hsm}\nSender : {}\n", sender.escape_default()),
             None => format!("{record}HSM : {hsm}\n"),
         };

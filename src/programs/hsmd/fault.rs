@@ -21,8 +21,8 @@ pub(super) struct FaultArguments {
     /// Inject nothing, and exit with 0 only if this fault has fired since it was injected; for faults with a COUNT
     #[arg(long)]
     fired: bool,
-    /// The cluster directory and the fault, such as: prod server 1 is down [default for DIR: $CLOUDHSM_CLUSTER_DIR,
-    /// which `hsmd exec` sets]
+    /// The fault, such as: server 1 is down. Without DIR before it, the cluster is $CLOUDHSM_CLUSTER_DIR, which
+    /// `hsmd exec` sets
     #[arg(required = true, value_name = "FAULT", value_hint = clap::ValueHint::DirPath)]
     words: Vec<String>,
 }
@@ -52,8 +52,8 @@ pub(super) fn run(arguments: &FaultArguments) -> Result<(), HsmdError> {
 }
 
 impl FaultArguments {
-    /// Returns the directory, if one is given, and the fault. The first word is the directory only if the words are no
-    /// fault with it, so a directory named `server` changes nothing.
+    /// Returns the directory, if one is given, and the fault. If all words together form a fault, there is no
+    /// directory among them, even if one named `server` exists.
     fn directory_and_fault(&self) -> Result<(Option<PathBuf>, FaultSpec), HsmdError> {
         if let Ok(fault) = self.words.join(" ").parse() {
             return Ok((self.dir.clone(), fault));

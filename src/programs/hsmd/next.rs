@@ -92,7 +92,7 @@ pub(super) fn print_restoration_steps(dir: &Path, restored: &Restoration) -> Res
         ))?;
     }
     print(
-        "The CA's private key is not restored, because no backup has it; keep yours to renew the certificates.\n",
+        "The CA's private key is not restored, because no backup has it; renewing the certificates needs that key.\n",
     )
 }
 

@@ -87,7 +87,7 @@ impl Sources<'_> {
         {
             return Some((value, 0..usize::MAX));
         }
-        if self.cluster != ClusterKind::Test {
+        if self.cluster != ClusterKind::WithDirectives {
             return None;
         }
         let from_page = self.from_page.get(&variable)?;
@@ -246,7 +246,7 @@ impl Values {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
                     }
-                    _ if sources.cluster == ClusterKind::Test => {
+                    _ if sources.cluster == ClusterKind::WithDirectives => {
                         sources.value(PASSWORD, open_prompt.unwrap_or(index)).map(|(value, _)| value)
                     }
                     _ => None,

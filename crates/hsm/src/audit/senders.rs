@@ -17,7 +17,7 @@ pub struct Senders {
 
 impl Senders {
     /// Takes the log's next record, and returns the user who sent its command. Returns `None` unless that is certain.
-    pub fn follow(&mut self, record: &AuditRecord) -> Option<(UserType, String)> {
+    pub fn sender_of_next(&mut self, record: &AuditRecord) -> Option<(UserType, String)> {
         // A restarted HSM uses its session handles again, and a break in the chain may hide another user's login.
         if record.reboots != self.reboots || self.head.follow(record).is_err() {
             *self = Self { head: record.head(), reboots: record.reboots, logins: BTreeMap::new() };
@@ -33,7 +33,7 @@ impl Senders {
                 record.user.clone()
             }
             // A wrong password gets a record without a count even if nobody is logged in. The session's earlier login
-            // may have ended without a record, for example because an officer has closed the user's sessions.
+            // may have ended without a record, so it is not named here. It is kept for the records that need a login.
             (LOGIN, Some(_)) => None,
             // A session that has joined a login may log out without a login record, so prefer the logout's own user.
             (LOGOUT, _) => {
@@ -56,12 +56,12 @@ mod tests {
         let user = Some((UserType::Co, "alice".to_owned()));
         let mut record = AuditRecord { opcode: LOGIN, session: SessionId(7), user, ..AuditRecord::first(0) };
         let mut senders = Senders::default();
-        let mut sender = senders.follow(&record);
+        let mut sender = senders.sender_of_next(&record);
         for opcode in [between, Opcode(3)] {
             record = AuditRecord { opcode, sequence: record.sequence + 1, previous: record.link(), ..record };
             record.user = Some((UserType::Co, "bob".to_owned()));
             alter(&mut record);
-            sender = senders.follow(&record);
+            sender = senders.sender_of_next(&record);
         }
         sender.map(|(_, name)| name)
     }

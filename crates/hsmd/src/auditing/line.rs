@@ -59,15 +59,15 @@ pub fn write(record: &AuditRecord) -> String {
 
 /// Like [`write()`], with the further fields `hsm` and `sender`. Such a line is for display, and [`read`] rejects it.
 #[must_use]
-pub fn write_with_origin(record: &AuditRecord, hsm: &str, sender: Option<&str>) -> String {
+pub fn write_with_sender(record: &AuditRecord, hsm: &str, sender: Option<&str>) -> String {
     #[derive(Serialize)]
-    struct WithOrigin<'a> {
+    struct WithSender<'a> {
         hsm: &'a str,
         sender: Option<&'a str>,
         #[serde(flatten)]
         line: Line,
     }
-    to_ascii_json(&WithOrigin { hsm, sender, line: line_of(record) })
+    to_ascii_json(&WithSender { hsm, sender, line: line_of(record) })
 }
 
 fn line_of(record: &AuditRecord) -> Line {

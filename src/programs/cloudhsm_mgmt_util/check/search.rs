@@ -32,9 +32,10 @@ impl Found {
         let Some(file) = TextFile::peek(&self.path) else { return true };
         let Some(runbook) = &file.runbook else { return has_deletion(&file.saved.text) };
 
-        !runbook.deletions(values, cluster).is_empty()
+        let deletions = runbook.deletions(values, cluster);
+        !deletions.is_empty()
             || runbook.prepare(values, cluster).is_err()
-            || !runbook.warnings(&[]).is_empty()
+            || !runbook.warnings(&deletions).is_empty()
     }
 }
 
