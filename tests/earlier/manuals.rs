@@ -160,12 +160,21 @@ fn the_other_examples_work_twice() {
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
 }
 
-/// Plays the pages of a release that have changed since. tests/pages runs the others.
+/// Plays the pages of a release that have changed since. tests/pages runs the others. If several releases have a page
+/// with the same blocks, only the first of them in alphabetical order plays it.
 fn play_changed(release: &str) {
+    let mut covered = Page::all();
+    for file in files_in(Path::new("tests"), "earlier") {
+        if let Some(other) = file.trim_start_matches("earlier/").strip_suffix("-manual.tar.gz")
+            && other < release
+        {
+            covered.extend(pages(unpack(other).path()));
+        }
+    }
+
     let root = unpack(release);
     let mut pages = pages(root.path());
-    let today = Page::all();
-    pages.retain(|page| today.iter().all(|current| current.blocks != page.blocks));
+    pages.retain(|page| covered.iter().all(|other| other.blocks != page.blocks));
     play_all(root.path(), &pages, 1);
 }
 
