@@ -331,10 +331,11 @@ fn waiting_for_a_password_file_can_be_interrupted() {
 
 #[test]
 fn json_output_is_refused_at_a_terminal() {
-    let mut session =
-        Session::start(&[console(), ["--output", "json"].map(str::to_owned).to_vec()].concat(), "xterm");
-    session.wait_for("--output json reads commands from -c, -f or a pipe, not from a terminal");
-    assert_eq!(session.wait_for_end().exit_code(), 2);
+    for options in [["--output", "json"], ["--output=json", "--file=-"]] {
+        let mut session = Session::start(&[console(), options.map(str::to_owned).to_vec()].concat(), "xterm");
+        session.wait_for("--output json reads commands from -c, -f or a pipe, not from a terminal");
+        assert_eq!(session.wait_for_end().exit_code(), 2);
+    }
 }
 
 #[test]

@@ -18,7 +18,7 @@ use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
 use crate::configure::{CONSOLE_FILE, exec_advice};
-use crate::console::{self, Language, LineRules, Lines, Output, Script, Verbosity};
+use crate::console::{self, Console, Language, LineRules, Lines, Output, Script, Verbosity};
 use crate::generate::Artifact;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
@@ -155,13 +155,15 @@ impl Arguments {
     ///
     /// If a file cannot be read, or if `--output json` is combined with commands that are typed at a terminal.
     pub(super) fn script(&self, language: &Language) -> Result<Script<Box<dyn Read>, Sink>, ProgramError> {
-        if self.is_typed() && self.output == Output::Json {
+        let script = if self.has_script() {
+            console::script_of(self.script.open()?, language)
+        } else {
+            Lines::Stdin.into_script(language)
+        };
+        if self.output == Output::Json && script.reads_standard_input() && io::stdin().is_terminal() {
             return Err(ProgramError::JsonAtTerminal);
         }
-        if !self.has_script() {
-            return Ok(Lines::Stdin.into_script(language));
-        }
-        Ok(console::script_of(self.script.open()?, language))
+        Ok(script)
     }
 
     /// Returns the options of the sessions, with this program's defaults.
