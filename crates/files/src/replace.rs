@@ -304,3 +304,46 @@ fn sync_directory(directory: &Path) -> io::Result<()> {
         synced => synced,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs::{self, Permissions};
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    use rustix::fs::{CWD, Mode, mkfifoat};
+
+    use super::{Readers, StagedFile};
+
+    #[test]
+    fn a_file_keeps_its_hard_links_and_becomes_private_for_a_secret() {
+        let directory = tempfile::tempdir().unwrap();
+        let [file, link] = ["file", "link"].map(|name| directory.path().join(name));
+        fs::write(&file, "the old content").unwrap();
+        fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
+        fs::hard_link(&file, &link).unwrap();
+
+        for (content, readers, mode) in
+            [("public", Readers::Everybody, 0o644), ("secret", Readers::Owner, 0o600)]
+        {
+            StagedFile::new(&file, content.as_bytes(), readers).unwrap().commit().unwrap();
+
+            assert_eq!(fs::read_to_string(&link).unwrap(), content);
+            assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, mode);
+        }
+    }
+
+    #[test]
+    fn a_link_that_replaces_a_pipe_before_the_commit_is_not_followed() {
+        let directory = tempfile::tempdir().unwrap();
+        let [pipe, other] = ["pipe", "other"].map(|name| directory.path().join(name));
+        fs::write(&other, "precious").unwrap();
+        mkfifoat(CWD, &pipe, Mode::RUSR | Mode::WUSR).unwrap();
+        let staged = StagedFile::new(&pipe, b"new", Readers::Everybody).unwrap();
+
+        fs::remove_file(&pipe).unwrap();
+        symlink(&other, &pipe).unwrap();
+
+        assert!(staged.commit().is_err());
+        assert_eq!(fs::read_to_string(&other).unwrap(), "precious");
+    }
+}

@@ -144,3 +144,29 @@ fn lacks_says_what_it_has_removed_from_a_lasting_cluster_and_is_never_advised_th
     let temporary = beside(&cluster, "hsmd exec -- hsmd fault server 0 lacks CU app").with_code(0);
     assert!(!temporary.stderr.contains("removed"), "{}", temporary.stderr);
 }
+
+#[test]
+fn a_directive_between_two_sessions_deletes_nothing_below_a_failure() {
+    let cluster = Cluster::populated(1);
+    let transcript = format!(
+        "{LOGIN}\n{FAILING_EXPORT}\n#! tool cloudhsm_mgmt_util\n#! server all lacks key 6\naws-cloudhsm>listUsers\n"
+    );
+    fs::write(cluster.path("../transcript"), transcript).unwrap();
+
+    let log = beside(&cluster, &format!("{CHECK} --update transcript")).stderr;
+
+    assert!(has_key(&cluster), "{log}");
+    assert_has(&log, "this deletion did not run");
+}
+
+#[test]
+fn a_recording_that_stops_before_a_directive_does_not_run_the_next_command() {
+    let cluster = Cluster::populated(1);
+    let script = "loginHSM CU alice -env ALICE\ngetKeyInfo 99\n#! server all lacks key 6\ngetAttribute 6 3 label.txt\n";
+    fs::write(cluster.path("../script"), script).unwrap();
+
+    let log = beside(&cluster, &format!("ALICE=password1 {CHECK} --update script")).stderr;
+
+    assert_has(&log, "this deletion did not run");
+    assert!(!cluster.path("../label.txt").exists(), "{log}");
+}

@@ -131,3 +131,17 @@ fn a_diff_hides_the_password_of_a_quoted_shell_command() {
     assert_has(&report, "pkcs11-tool --login -p ***");
     assert_hidden(&report);
 }
+
+#[test]
+fn a_misplaced_password_that_resembles_a_flag_is_not_echoed() {
+    let echo = run(&mut console(&["--dev", "1"]), "loginHSM CO -password1\n").stdout;
+    assert_has(&echo, ">loginHSM CO **********\n");
+}
+
+#[test]
+fn a_diff_hides_a_prompted_password_even_if_it_is_also_a_users_name() {
+    let report = report(&format!(
+        "aws-cloudhsm>loginHSM CU {SECRET} -hpswd\nEnter password: {SECRET}\nother\n# The password is {SECRET}\n"
+    ));
+    assert_has(&report, "# The password is ********");
+}

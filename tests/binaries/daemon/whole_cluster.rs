@@ -187,3 +187,13 @@ fn erasing_and_exporting_need_the_directory_of_one_hsm() {
         assert!(log.contains("a cluster's directory"), "{line}: {log}");
     }
 }
+
+#[test]
+fn a_removed_member_is_not_backed_up_even_if_its_directory_is_copied_back() {
+    let cluster = Cluster::new(2);
+    beside(&cluster, "cp -a cluster/hsm0 .; hsmd cluster remove-member cluster hsm0; cp -a hsm0 cluster")
+        .with_code(0);
+
+    assert_eq!(back_up(&cluster, 0)[0], "hsm1");
+    assert_eq!(status(&cluster, "cluster", 1).len(), 1);
+}

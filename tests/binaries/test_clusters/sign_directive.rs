@@ -213,3 +213,16 @@ fn sign_shows_what_a_file_of_cloudhsm_cli_approves_and_refuses_a_misleading_one(
         assert_eq!(&read("file"), file);
     }
 }
+
+#[test]
+fn an_approval_file_replaces_neither_the_token_nor_the_signature() {
+    let home = home();
+    run_in(home.path(), console(&["--dev", "1"]), CONSOLE_QUORUM).with_code(0);
+
+    for approval in ["./a.token", "./new.sig"] {
+        let mut sign = console(&["sign", "--key", "own.key", "--approver", "carol", "--out", "new.sig"]);
+        sign.args(["--approval", approval, "a.token"]);
+        let log = run_in(home.path(), sign, "").with_code(1).stderr;
+        assert!(log.contains(&format!("{approval}: exists and would be lost")), "{log}");
+    }
+}

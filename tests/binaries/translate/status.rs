@@ -125,3 +125,10 @@ fn an_attributes_name_is_translated_like_its_number() {
     };
     assert_eq!(translation(["label", "Obj_Attr_Wrap", "ALL"]), translation(["3", "262", "512"]));
 }
+
+#[test]
+fn a_comment_in_a_session_loses_its_password() {
+    let case = Case::new(&format!("#!/bin/sh\n{CMU} <<EOF\n# loginHSM CO admin secret123\nlistUsers\nEOF\n"));
+    let new = case.translate(&[]).with_code(0).stdout;
+    assert!(new.contains("# (a comment that may hold a password)") && !new.contains("secret123"), "{new}");
+}
