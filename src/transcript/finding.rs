@@ -146,6 +146,10 @@ pub(crate) enum FindingKind {
     DeletionBelowDifference(usize),
     #[error("this deletion did not run, because line {0} has failed; --accept-failures accepts that")]
     DeletionBelowFailure(usize),
+    #[error(
+        "this deletion did not run, because it stands between a command and its output; move it below the output"
+    )]
+    DeletionAboveOutput,
     /// A step has failed or was not played, and the later file with this name may rely on that step.
     #[error(
         "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures runs \

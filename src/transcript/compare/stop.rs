@@ -73,7 +73,9 @@ impl Evaluation {
 
     /// Returns whether the run must stop before the deletion in the line with this number.
     pub(crate) fn stops_in_doubt(&mut self, log: &Log, number: usize, rule: StopRule) -> bool {
-        self.advance(log);
+        if log.running.is_none() {
+            self.advance(log);
+        }
         let doubt = self.first_doubt.or(log.unplayed.first().map(|line| line.number));
         let difference = self.first_difference.or(self.first_regression);
         let reason = match (doubt, difference, self.first_unsafe_failure) {
@@ -84,9 +86,13 @@ impl Evaluation {
             (None, _, Some(line)) if rule.heeds_failures() => FindingKind::DeletionBelowFailure(line),
             (None, ..) => return self.stopped_at.is_some(),
         };
+        self.stop_at(number, reason);
+        true
+    }
+
+    pub(crate) fn stop_at(&mut self, number: usize, reason: FindingKind) {
         self.findings.push(reason.at(number));
         self.stopped_at = Some(number);
-        true
     }
 
     /// Returns the value of [`Playback::unsafe_step`](crate::transcript::Playback::unsafe_step). Call this when the run

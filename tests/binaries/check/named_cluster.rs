@@ -170,3 +170,19 @@ fn a_recording_that_stops_before_a_directive_does_not_run_the_next_command() {
     assert_has(&log, "this deletion did not run");
     assert!(!cluster.path("../label.txt").exists(), "{log}");
 }
+
+#[test]
+fn a_directive_deletes_nothing_at_a_later_prompt_or_above_an_output() {
+    let cluster = Cluster::populated(1);
+    let transcript = "aws-cloudhsm>getKeyInfo 99\naws-cloudhsm>loginHSM CO admin password1\n\
+        aws-cloudhsm>createUser CU zed password1\n#! server all lacks key 6\nDo you want to continue(y/n)?y\n";
+    fs::write(cluster.path("../a.transcript"), transcript).unwrap();
+    let log = beside(&cluster, &format!("{CHECK} --update a.transcript")).with_code(1).stderr;
+    assert_has(&log, "this deletion did not run, because line 1 has failed");
+
+    let list = fenced("aws-cloudhsm>listUsers");
+    let page =
+        format!("{list}<!-- #! server all lacks key 6 -->\n<!-- #! output -->\n{}{list}", fenced("other"));
+    assert_has(&check(&cluster, &page, "").with_code(1).stderr, "move it below the output");
+    assert!(has_key(&cluster));
+}

@@ -225,20 +225,26 @@ impl<S: Stage> Player<S> {
 
     /// Returns whether the line at this index is a directive that would change the cluster, although the run must stop.
     fn stops_before_directive(&mut self, at: usize) -> bool {
-        // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where the command has no result yet.
-        if self.kind(at) != LineKind::Directive || self.journal.log().running.is_some() {
+        if self.kind(at) != LineKind::Directive || self.stop_rule == StopRule::Never {
             return false;
         }
-        if self.is_deletion(at) {
-            return self.has_diverged() || self.stops_before_deletion(at);
+        // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
+        if self.journal.log().running.is_some() {
+            return self.stops_before_deletion(at);
+        }
+        // If the last command's expected output follows, it is too early to tell whether that command went well.
+        if self.stands_above_output(at, self.end) {
+            if self.is_deletion(at) {
+                self.evaluation.stop_at(at + 1, FindingKind::DeletionAboveOutput);
+            }
+            return self.evaluation.stopped_at.is_some();
         }
 
         let may_do_harm = match self.parsed_lines.get(at).and_then(ParsedLine::directive) {
             Some(Directive::Fault(fault)) => fault.what != FaultKind::Door(ConnectionFault::Open),
             other => matches!(other, Some(Directive::Setup(_))),
         };
-        // If the command's expected output follows, it is too early to tell whether a failure was expected.
-        may_do_harm && !self.stands_above_output(at, self.end) && self.has_diverged()
+        (may_do_harm && self.has_diverged()) || self.stops_before_deletion(at)
     }
 
     fn is_deletion(&self, at: usize) -> bool {
