@@ -56,8 +56,12 @@ impl Evaluation {
     /// Returns whether the run must stop. Call this only between two commands, when the log has the last command's
     /// result.
     pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
-        if self.stopped_at.is_none() && rule.heeds_failures() {
+        // Even a rule that ignores failures needs the comparison now: a deletion may stand at a prompt of the next
+        // command, where the log cannot be evaluated.
+        if self.stopped_at.is_none() && rule != StopRule::Never {
             self.advance(log);
+        }
+        if self.stopped_at.is_none() && rule.heeds_failures() {
             let unplayed = log.unplayed.first().map(|line| line.number);
             let difference =
                 [self.first_regression, self.first_difference, unplayed].into_iter().flatten().min();
@@ -90,9 +94,12 @@ impl Evaluation {
         true
     }
 
+    /// Stops the run before the line with this number, unless it has stopped already.
     pub(crate) fn stop_at(&mut self, number: usize, reason: FindingKind) {
-        self.findings.push(reason.at(number));
-        self.stopped_at = Some(number);
+        if self.stopped_at.is_none() {
+            self.findings.push(reason.at(number));
+            self.stopped_at = Some(number);
+        }
     }
 
     /// Returns the value of [`Playback::unsafe_step`](crate::transcript::Playback::unsafe_step). Call this when the run

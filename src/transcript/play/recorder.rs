@@ -144,7 +144,7 @@ impl<'a> Recorder<'a> {
 }
 
 /// Records a comment of a script. If the comment is a directive, it runs, unless the recording has stopped or must stop
-/// before it.
+/// before it. `#! file` always runs, because it only shows a file.
 pub(super) fn record_comment(
     journal: &Journal,
     rule: StopRule,
@@ -154,6 +154,7 @@ pub(super) fn record_comment(
 ) {
     let has_stopped = journal.log().has_stopped;
     if let Some(directive) = Directive::in_line(line)
+        && !Directive::is_file(line)
         && (has_stopped
             || (is_deleting_directive(&directive) && stops_before_deletion(journal, rule, number)))
     {

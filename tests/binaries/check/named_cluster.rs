@@ -186,3 +186,74 @@ fn a_directive_deletes_nothing_at_a_later_prompt_or_above_an_output() {
     assert_has(&check(&cluster, &page, "").with_code(1).stderr, "move it below the output");
     assert!(has_key(&cluster));
 }
+
+#[test]
+fn a_stop_at_a_prompt_cancels_the_command_and_the_later_directives() {
+    const PROMPT: &str = "Do you want to continue(y/n)?";
+    let cluster = Cluster::populated(1);
+    for prefix in ["", PROMPT] {
+        let transcript = format!(
+            "aws-cloudhsm>getKeyInfo 99\naws-cloudhsm>loginHSM CO admin password1\n\
+             aws-cloudhsm>createUser CU zed1 password1\n{prefix}#! server all lacks key 6\n\
+             #! setup loginHSM CO admin password1\n#! setup createUser CU zed2 password1\n{PROMPT}y\n"
+        );
+        fs::write(cluster.path("../a.transcript"), transcript).unwrap();
+
+        let log = beside(&cluster, &format!("{CHECK} --update a.transcript")).with_code(1).stderr;
+
+        assert_eq!(log.matches("this deletion did not run").count(), 1, "{log}");
+        assert!(has_key(&cluster) && !cluster.play("listUsers\n").stdout.contains("zed"), "{log}");
+    }
+}
+
+#[test]
+fn a_directive_at_a_prompt_does_not_delete_the_old_key_with_a_new_keys_shown_handle() {
+    let cluster = Cluster::populated(1);
+    let generation = format!(
+        "{LOGIN}\nCommand: genSymKey -t 31 -s 32 -l a\n...\nSymmetric Key Created. Key Handle: 6\n..."
+    );
+    let deletion = "aws-cloudhsm>loginHSM CO admin password1\naws-cloudhsm>createUser CU zed password1\n\
+        #! server all lacks key 6\nDo you want to continue(y/n)?y";
+
+    let ended = check(&cluster, &(fenced(&generation) + &fenced(deletion)), "--update --accept-failures");
+
+    assert_has(&ended.with_code(1).stderr, "this deletion did not run");
+    assert!(has_key(&cluster));
+}
+
+#[test]
+fn a_directive_that_begins_a_later_script_deletes_nothing_after_a_failure() {
+    let cluster = Cluster::populated(1);
+    fs::write(cluster.path("../one"), "getKeyInfo 99\n").unwrap();
+    fs::write(cluster.path("../two"), "#! server all lacks key 6\nlistUsers\n").unwrap();
+
+    let log = beside(&cluster, &format!("{CHECK} --update --strict one two")).with_code(1).stderr;
+
+    assert_has(&log, "two may delete a key or a user");
+    assert!(has_key(&cluster));
+}
+
+#[test]
+fn a_deleting_directive_may_stand_above_a_banner() {
+    let cluster = Cluster::populated(1);
+    let first = fenced("aws-cloudhsm>listUsers\naws-cloudhsm>quit");
+    let second = fenced(
+        "$ /opt/cloudhsm/bin/cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg\n\
+         Connecting to the server(s), it may take time\n...\naws-cloudhsm>listUsers",
+    );
+
+    check(&cluster, &format!("{first}<!-- #! server all lacks key 6 -->\n{second}"), "").with_code(0);
+
+    assert!(!has_key(&cluster));
+}
+
+#[test]
+fn a_recording_that_has_stopped_still_shows_a_file() {
+    let home = Cluster::new(1);
+    fs::write(home.path("../script"), "getKeyInfo 99\n#! file notes\n").unwrap();
+    fs::write(home.path("../notes"), "the content\n").unwrap();
+
+    let ended = beside(&home, "cloudhsm_mgmt_util record --dev 1 --on-error stop script");
+
+    assert_has(&ended.stdout, "#! file notes\nthe content\n");
+}

@@ -86,8 +86,9 @@ impl<S: Stage> Player<S> {
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.journal.log().has_error()
-                || (is_command_prompt && (self.has_diverged() || self.stops_before_deletion(at)))
+            if self.has_ended_early()
+                || (is_command_prompt && self.has_diverged())
+                || (!is_password_prompt(prompt) && self.stops_before_deletion(at))
             {
                 return Some(Input::Ended);
             }
@@ -172,7 +173,7 @@ impl<S: Stage> Player<S> {
         }
 
         match run_input {
-            _ if self.journal.log().has_error() => Input::Ended,
+            _ if self.has_ended_early() => Input::Ended,
             // Readers do not see a hidden answer, so it does not count as showing that the command was declined.
             Some((line, Source::Hidden)) => self.input(&line),
             Some((line, Source::RunBlock | Source::Prompted)) => {

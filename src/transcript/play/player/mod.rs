@@ -210,13 +210,18 @@ impl<S: Stage> Player<S> {
         self.form.may_omit_banner() && !self.rest().iter().any(|line| is_goodbye(line))
     }
 
+    /// Returns whether the stop rule or an error, such as a failed directive, has ended the run.
+    fn has_ended_early(&self) -> bool {
+        self.evaluation.stopped_at.is_some() || self.journal.log().has_error()
+    }
+
     /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
     pub(super) fn has_diverged(&mut self) -> bool {
         self.evaluation.stops(&self.journal.log(), self.stop_rule)
     }
 
-    /// Returns whether the run must stop before the command at this index. Unless the stop rule is `Never`, it must if
-    /// the command deletes a key or a user, and an earlier line makes that unsafe, for example by not being played.
+    /// Returns whether the run must stop before the line at this index. Unless the stop rule is `Never`, it must if
+    /// the line deletes a key or a user, and an earlier line makes that unsafe, for example by not being played.
     fn stops_before_deletion(&mut self, at: usize) -> bool {
         self.stop_rule != StopRule::Never
             && self.is_deletion(at)
@@ -230,10 +235,12 @@ impl<S: Stage> Player<S> {
         }
         // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
         if self.journal.log().running.is_some() {
-            return self.stops_before_deletion(at);
+            return self.evaluation.stopped_at.is_some() || self.stops_before_deletion(at);
         }
         // If the last command's expected output follows, it is too early to tell whether that command went well.
-        if self.stands_above_output(at, self.end) {
+        // Above a session's first command, the output that follows is only the tool's banner.
+        let follows_command = self.journal.log().current.is_some();
+        if follows_command && self.stands_above_output(at, self.end) {
             if self.is_deletion(at) {
                 self.evaluation.stop_at(at + 1, FindingKind::DeletionAboveOutput);
             }
@@ -260,7 +267,7 @@ impl<S: Stage> Player<S> {
         {
             self.journal.discard_last_prompt(mark);
         }
-        if self.evaluation.stopped_at.is_some() || self.journal.log().has_error() {
+        if self.has_ended_early() {
             return self.abandon_turn();
         }
         let session_end = match goodbye {
