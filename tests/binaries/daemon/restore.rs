@@ -106,3 +106,23 @@ fn a_backup_with_an_invalid_certificate_is_restored_with_a_warning() {
         assert!(beside(&home, line).with_code(0).stderr.contains("needs a repair"), "{line}");
     }
 }
+
+#[test]
+fn hsms_on_one_host_keep_the_interface_that_the_operator_chose() {
+    let port = unused_ports(2);
+    for (host, interface) in [("hsm.example", "127.0.0.1"), ("127.0.0.1", "0.0.0.0")] {
+        let home = Cluster::new(1);
+        let script = format!(
+            "hsmd cluster init prod --nodes 2 --host {host} --port {port}
+             sed -Ei '/listen/s/[0-9.]+:/{interface}:/' prod/hsm?/hsmd.json
+             hsmd backup prod b; hsmd restore new b"
+        );
+
+        beside(&home, &script).with_code(0);
+
+        for number in [0, 1] {
+            let listen = read_settings(&home.path(&format!("../new/hsm{number}"))).unwrap().listen;
+            assert_eq!(listen.to_string(), format!("{interface}:{}", port + number));
+        }
+    }
+}

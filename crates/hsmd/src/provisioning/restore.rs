@@ -76,8 +76,13 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
 }
 
 /// Returns where a member listens. A backup has only the settings of one HSM, so the others are taken to be like it.
-/// But two HSMs with the same port cannot both listen on all interfaces.
 fn listen_address(member: &Member, settings: &Settings) -> Result<SocketAddr, InitError> {
+    // HSMs on one host keep the backup's interface, which the operator may have restricted, as for a tunnel.
+    if settings.members.iter().all(|other| other.hostname == member.hostname) {
+        return Ok(SocketAddr::new(settings.listen.ip(), member.port));
+    }
+
+    // Two HSMs with the same port cannot both listen on all interfaces.
     let has_own_port = settings.members.iter().filter(|other| other.port == member.port).count() == 1;
     if settings.listen.ip().is_unspecified() && has_own_port {
         shared_listen_address(member)
