@@ -5,10 +5,12 @@ use std::path::Path;
 use files::unreadable;
 use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
 use hsmd::serving::socket::is_served;
-use hsmd::storage::directory::DirectoryError;
+use hsmd::storage::directory::{DirectoryError, member_number};
+use protocol::device::Member;
 
 use super::error::HsmdError;
 use super::print;
+use crate::dev::temporary_sockets;
 use crate::sanitize::printed;
 
 pub(super) const LIMITS: &str = "\
@@ -49,10 +51,20 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 
 fn row(hsm: &ListedMember, state: &str) -> [String; 4] {
     let [node, address] = match &hsm.entry {
-        Some(member) => [member.node_id.to_string(), format!("{}:{}", member.hostname, member.port)],
+        Some(member) => [member.node_id.to_string(), address(hsm, member)],
         None => ["?", "?"].map(str::to_owned),
     };
     [hsm.name(), node, address, state.to_owned()]
+}
+
+/// Returns the address at which clients reach an HSM. Under `hsmd exec`, the member's own address is only a name, and
+/// the HSM listens on an ephemeral port.
+fn address(hsm: &ListedMember, member: &Member) -> String {
+    let sockets = temporary_sockets(&hsm.directory).unwrap_or_default();
+    match member_number(&hsm.name()).and_then(|number| sockets.get(number as usize)) {
+        Some(socket) => socket.to_string(),
+        None => format!("{}:{}", member.hostname, member.port),
+    }
 }
 
 fn table(rows: &[[String; 4]]) -> String {

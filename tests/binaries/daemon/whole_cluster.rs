@@ -134,6 +134,34 @@ fn the_status_tells_a_stopped_hsm_from_one_whose_address_is_taken() {
 }
 
 #[test]
+fn the_status_of_a_test_cluster_has_the_addresses_that_its_clients_use() {
+    let home = Cluster::new(1);
+    let script = "hsmd cluster bundle $CLOUDHSM_CLUSTER_DIR out; hsmd status $CLOUDHSM_CLUSTER_DIR";
+    let table = beside(&home, &format!("hsmd exec --nodes 2 -- sh -c '{script}'")).with_code(0).stdout;
+
+    let config = beside(&home, "cat out/cloudhsm_mgmt_util.cfg").with_code(0).stdout;
+    let config: Value = serde_json::from_str(&config).unwrap();
+    for number in [0, 1] {
+        let row = between(&table, &format!("\nhsm{number} "), "\n");
+        assert!(row.contains(&format!(" 127.0.0.1:{} ", config["servers"][number]["port"])), "{table}");
+    }
+}
+
+#[test]
+fn the_first_advice_for_a_damaged_store_loses_nothing() {
+    let mut cluster = Cluster::populated(2);
+    cluster.stop(1);
+    beside(&cluster, ": > cluster/hsm1/hsm.redb").with_code(0);
+    let [.., log] = back_up(&cluster, 1);
+    assert!(log.contains("with `hsmd cluster remove-member` and `add-member`; otherwise"), "{log}");
+
+    let repair = "hsmd cluster remove-member cluster hsm1; hsmd cluster add-member cluster";
+    beside(&cluster, repair).with_code(0);
+
+    assert_eq!(back_up(&cluster, 0), ["hsm0", "5 users, 1 key", ""]);
+}
+
+#[test]
 fn a_user_is_unlocked_on_running_and_stopped_members() {
     let mut cluster = Cluster::populated(2);
     cluster.play(&"loginHSM CO admin wrongpassword\n".repeat(5));

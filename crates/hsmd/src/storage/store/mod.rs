@@ -86,7 +86,8 @@ pub enum StoreError {
 }
 
 /// The advice for a store that cannot be recovered.
-const RESTORE: &str = "copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
+const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd cluster remove-member` and \
+    `add-member`; otherwise copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
 
 /// The number of decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
