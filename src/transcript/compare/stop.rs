@@ -56,8 +56,8 @@ impl Evaluation {
     /// Returns whether the run must stop. Call this only between two commands, when the log has the last command's
     /// result.
     pub(crate) fn stops(&mut self, log: &Log, rule: StopRule) -> bool {
-        // Even a rule that ignores failures needs the comparison now: a deletion may stand at a prompt of the next
-        // command, where the log cannot be evaluated.
+        // A deleting directive may stand at a prompt of the next command, and the log cannot be evaluated while a
+        // command runs. So evaluate it now, even if the rule ignores failures.
         if self.stopped_at.is_none() && rule != StopRule::Never {
             self.advance(log);
         }

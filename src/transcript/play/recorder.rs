@@ -141,6 +141,13 @@ impl<'a> Recorder<'a> {
         self.lines_recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
     }
+
+    /// Returns the input, or ends it if a directive has failed, or the recording has stopped before one. Call this
+    /// after [`record_input`](Self::record_input), which runs the directives above the input.
+    fn unless_stopped<T>(&self, input: Input<T>) -> Input<T> {
+        let log = self.journal.log();
+        if log.has_stopped || log.has_error() { Input::Ended } else { input }
+    }
 }
 
 /// Records a comment of a script. If the comment is a directive, it runs, unless the recording has stopped or must stop
@@ -223,12 +230,7 @@ impl Console for Recorder<'_> {
             return input;
         }
         self.record_input(prompt, by_ref(&input));
-        // `record_input` has just run the directives above this line. If a directive has failed, or the recording has
-        // stopped before it, the line must not run.
-        let has_stopped = self.journal.log().has_stopped;
-        if has_stopped || self.journal.log().has_error() {
-            return Input::Ended;
-        }
+        let input = self.unless_stopped(input);
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {
@@ -248,7 +250,7 @@ impl Console for Recorder<'_> {
     fn answer(&mut self, prompt: &str) -> Input<String> {
         let input = self.script.answer(prompt);
         self.record_input(prompt, by_ref(&input));
-        input
+        self.unless_stopped(input)
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
@@ -266,7 +268,7 @@ impl Console for Recorder<'_> {
             Some(input) => self.record_input(prompt, by_ref(input)),
             None => self.print(prompt),
         }
-        input
+        input.map(|input| self.unless_stopped(input))
     }
 
     fn expects_the_original(&self) -> bool {
@@ -291,7 +293,7 @@ impl Console for Recorder<'_> {
                 Input::Ended => Input::Ended,
             },
         );
-        input
+        self.unless_stopped(input)
     }
 
     fn print(&mut self, text: &str) {

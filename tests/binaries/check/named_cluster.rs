@@ -257,3 +257,20 @@ fn a_recording_that_has_stopped_still_shows_a_file() {
 
     assert_has(&ended.stdout, "#! file notes\nthe content\n");
 }
+
+#[test]
+fn a_recording_that_stops_at_a_prompt_does_not_answer_it() {
+    let cluster = Cluster::populated(2);
+    for (steps, code) in [
+        ("getKeyInfo 99\ncreateUser CU zed -env ADMIN\n#! server all lacks CU bob\ny", 1),
+        ("#! server 1 lacks CU bob\ndeleteUser CU bob\n#! setup getKeyInfo 99\nI", 2),
+    ] {
+        fs::write(cluster.path("../script"), format!("loginHSM CO admin -env ADMIN\n{steps}\n")).unwrap();
+
+        let log =
+            beside(&cluster, &format!("ADMIN=password1 {CHECK} --update script")).with_code(code).stderr;
+
+        let users = cluster.play("listUsers\n").stdout;
+        assert!(users.contains("bob") && !users.contains("zed"), "{log}{users}");
+    }
+}

@@ -77,7 +77,7 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
 
 /// Returns where a member listens. A backup has only the settings of one HSM, so the others are taken to be like it.
 fn listen_address(member: &Member, settings: &Settings) -> Result<SocketAddr, InitError> {
-    // HSMs on one host keep the backup's interface, which the operator may have restricted, as for a tunnel.
+    // The operator may have edited `listen`, for example to 127.0.0.1. HSMs that share a host keep that choice.
     if settings.members.iter().all(|other| other.hostname == member.hostname) {
         return Ok(SocketAddr::new(settings.listen.ip(), member.port));
     }

@@ -238,7 +238,7 @@ impl<S: Stage> Player<S> {
             return self.evaluation.stopped_at.is_some() || self.stops_before_deletion(at);
         }
         // If the last command's expected output follows, it is too early to tell whether that command went well.
-        // Above a session's first command, the output that follows is only the tool's banner.
+        // If the session has run no command yet, that output is the tool's banner, which is no reason to stop.
         let follows_command = self.journal.log().current.is_some();
         if follows_command && self.stands_above_output(at, self.end) {
             if self.is_deletion(at) {
