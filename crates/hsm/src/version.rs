@@ -16,6 +16,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256_of;
+use super::timestamp::Fate;
 use super::{Hsm, Key, UserName};
 use protocol::key::KeyHandle;
 use protocol::message::OperationId;
@@ -216,14 +217,13 @@ impl Hsm {
     }
 
     /// Returns whether another member has a key, a change of a key or a deletion that this HSM has missed. A member
-    /// that is merely behind has none.
+    /// that is merely behind has none, even if it still has a key whose deletion has left the histories.
     #[must_use]
     pub fn lacks_key_changes_of(&self, other: &Self) -> bool {
-        other.versions().any(|(handle, theirs)| {
-            // If this HSM has no trace of a key that the other has deleted, it has missed nothing.
-            let own_state = self.state(handle).unwrap_or(KeyState::DELETED);
-            own_state != theirs.state && self.order(handle, theirs, None) != VersionOrder::Known
-        })
+        // The other member may know of a deletion only by its lasting tombstone, and then has no version of that key.
+        let only_here = self.keys.tokens().map(|(handle, _)| *handle).filter(|it| !other.has_token(*it));
+        let mut handles = other.keys.tokens().map(|(handle, _)| *handle).chain(only_here);
+        handles.any(|handle| self.lacks_change_of(other, handle))
     }
 
     /// Returns whether one HSM was made from the other by [`Clone::clone`], and the keys, certificates and users of
@@ -236,8 +236,38 @@ impl Hsm {
             && self.certificates.changes.ptr_eq(&other.certificates.changes)
     }
 
+    /// Returns whether another member has a version of one key that this HSM has missed.
+    fn lacks_change_of(&self, other: &Self, handle: KeyHandle) -> bool {
+        // If one member has deleted a key that the other has, the member that did not act last has missed a change.
+        if let Some(fate) = self.resolve_own_deletion(handle, other) {
+            return fate == Fate::Restored;
+        }
+        if let Some(fate) = other.resolve_own_deletion(handle, self) {
+            return fate == Fate::Deleted;
+        }
+
+        other.version(handle).is_some_and(|theirs| {
+            self.state(handle) != Some(theirs.state)
+                && self.order(handle, theirs, None) != VersionOrder::Known
+        })
+    }
+
+    /// If this HSM has deleted a key that `holder` has, returns what replication would make of the key. Returns `None`
+    /// if there is no such conflict, or if the histories are to decide it.
+    fn resolve_own_deletion(&self, handle: KeyHandle, holder: &Self) -> Option<Fate> {
+        if self.has_token(handle) {
+            return None;
+        }
+        let resolved = self.resolve_deletion(&holder.offer(&[handle]).pop()?)?;
+        Some(if resolved.key.is_some() { Fate::Restored } else { Fate::Deleted })
+    }
+
+    fn has_token(&self, handle: KeyHandle) -> bool {
+        self.keys.token(handle).is_ok()
+    }
+
     fn deleted_handles(&self) -> impl Iterator<Item = KeyHandle> {
-        self.histories.handles().filter(|handle| self.keys.token(*handle).is_err())
+        self.histories.handles().filter(|handle| !self.has_token(*handle))
     }
 
     fn state(&self, handle: KeyHandle) -> Option<KeyState> {

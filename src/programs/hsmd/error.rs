@@ -36,7 +36,7 @@ pub(super) enum HsmdError {
     DefectiveBackup(PathBuf, BackupDefect),
     #[error("{path}: {1}", path = .0.display())]
     DefectiveMember(PathBuf, BackupDefect),
-    #[error("{} and {} have different users, and the backup has those of the first; compareHSM shows the difference", .0.display(), .1.display())]
+    #[error("{} and {} have different users, and the backup has those of the first; back up the second too; compareHSM shows the difference", .0.display(), .1.display())]
     UsersDiffer(PathBuf, PathBuf),
     #[error("no backup was written, because no member can be read")]
     NoBackup,

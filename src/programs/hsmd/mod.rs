@@ -224,7 +224,7 @@ fn dispatch(command: Command) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
-        Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file),
+        Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file.as_deref()),
         Command::Restore(arguments) => restore::run(&arguments),
         Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
         Command::Run { dir, listen, metrics, faults, no_replication } => {

@@ -12,7 +12,7 @@ const LOGIN: &str = "loginHSM CO admin password1";
 
 /// Backs up the cluster. Returns the chosen member, what the backup has, and standard error.
 #[track_caller]
-fn back_up(cluster: &Cluster, code: i32) -> [String; 3] {
+pub(super) fn back_up(cluster: &Cluster, code: i32) -> [String; 3] {
     let ended = beside(cluster, "rm -f backup; hsmd backup cluster backup").with_code(code);
     let checked = beside(cluster, "hsmd check-backup backup").with_code(0).stdout;
     [between(&ended.stdout, "backup of cluster/", "\n"), between(&checked, ", ", "\n"), &ended.stderr]
@@ -31,6 +31,7 @@ fn a_backup_prefers_a_running_member_and_is_written_even_if_the_members_differ()
     let mut cluster = Cluster::populated(2);
     assert_eq!(back_up(&cluster, 0), ["hsm0", "5 users, 1 key", ""]);
 
+    change_keys_on(&cluster, 0, "genSymKey -t 31 -s 32 -l early");
     change_keys_on(&cluster, 1, "genSymKey -t 31 -s 32 -l late");
     assert!(back_up(&cluster, 0)[2].contains("warning: cluster/hsm1 has new, changed or deleted keys"));
 
@@ -38,8 +39,10 @@ fn a_backup_prefers_a_running_member_and_is_written_even_if_the_members_differ()
     assert!(back_up(&cluster, 1)[2].contains("cluster/hsm0 and cluster/hsm1 have different users"));
 
     cluster.stop(0);
-    let warning = "hsmd: warning: cluster/hsm0 is stopped, and its users differ from the backup's\n";
-    assert_eq!(back_up(&cluster, 0), ["hsm1", "6 users, 2 keys", warning]);
+    let warnings = "\
+        hsmd: warning: cluster/hsm0 has new, changed or deleted keys that this backup misses; back up that HSM too\n\
+        hsmd: warning: cluster/hsm0 is stopped, and its users differ from the backup's\n";
+    assert_eq!(back_up(&cluster, 0), ["hsm1", "6 users, 2 keys", warnings]);
 
     cluster.stop(1);
     assert!(back_up(&cluster, 1)[2].contains("have different users"));
