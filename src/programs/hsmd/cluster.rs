@@ -94,7 +94,7 @@ pub(super) enum Command {
         /// Port of the new HSM [default: that of the others, or the next one on a shared host]
         #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
         port: Option<u16>,
-        /// Node ID; IDs must be unique in a clone family [default: after the highest that the cluster has had]
+        /// Node ID; IDs must be unique in a clone family [default: after the cluster's highest, and not that of a clone beside it]
         #[arg(long)]
         node_id: Option<u32>,
         /// Copy the users and keys from this HSM [default: any, if all have the same users]

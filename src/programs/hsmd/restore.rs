@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use files::shell_argument;
-use hsmd::provisioning::restore::restore;
+use hsmd::provisioning::restore::{RestoreOptions, restore_with};
 use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
 use super::{backup, ignore_signals};
+use crate::console::report;
 
 #[derive(clap::Args)]
 #[command(
@@ -25,18 +26,29 @@ pub(super) struct RestoreArguments {
     /// Encryption key file [default: the backup's path plus .key]
     #[arg(long)]
     key_file: Option<PathBuf>,
+    /// First node ID; IDs must be unique in a clone family [default: after those of the backup and of clones beside DIR]
+    #[arg(long)]
+    first_node: Option<u32>,
 }
 
 pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
-    // Read the backup first, so that nobody is told to stop a cluster for a backup that cannot be restored.
+    // Check the backup and the options first, so that nobody is told to stop a cluster for a restoration that would fail.
     let backup = backup::read_to_restore(&arguments.file, arguments.key_file.as_deref())?;
+    let mut options = RestoreOptions::default();
+    options.first_node = arguments.first_node;
+    options.check(&backup)?;
+
     let dir = &arguments.dir;
     if dir.join(CONFIG).exists() && !present_hsm_directories(dir).is_empty() {
         return Err(arguments.cluster_in_the_way(&dir.canonicalize()?));
     }
 
     ignore_signals()?;
-    next::print_restoration_steps(dir, &restore(dir, &backup)?)
+    let restored = restore_with(dir, &backup, &options)?;
+    if let Some(warning) = &restored.collision_warning {
+        report(&format!("hsmd: warning: {warning}"));
+    }
+    next::print_restoration_steps(dir, &restored)
 }
 
 impl RestoreArguments {
@@ -62,6 +74,9 @@ impl RestoreArguments {
         );
         if let Some(key_file) = &self.key_file {
             commands.push_str(&format!(" --key-file {}", after_move(key_file)));
+        }
+        if let Some(first_node) = self.first_node {
+            commands.push_str(&format!(" --first-node {first_node}"));
         }
         HsmdError::ClusterInTheWay { dir: self.dir.clone(), commands }
     }

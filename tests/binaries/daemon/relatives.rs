@@ -79,11 +79,48 @@ fn a_collision_gets_one_warning_whose_values_are_free() {
 }
 
 #[test]
-fn a_new_member_with_the_node_id_of_a_clone_gets_a_warning() {
+fn a_new_member_skips_the_node_ids_of_the_clones_only_if_its_own_is_taken() {
+    for (first_node, expected) in [(2, "4 "), (3, "2 ")] {
+        let home = Cluster::new(2);
+        let line = format!(
+            "hsmd cluster clone cluster dr --first-node {first_node}; hsmd cluster add-member cluster"
+        );
+
+        assert_eq!(beside(&home, &line).with_code(0).stderr, "");
+        let members = members(&home, "cluster");
+        assert!(members[2].starts_with(expected), "{members:?}");
+    }
+}
+
+#[test]
+fn a_restoration_takes_its_first_node_id_unless_that_is_the_backups() {
     let home = Cluster::new(2);
-    let log = beside(&home, "hsmd cluster clone cluster --dir dr; hsmd cluster add-member --dir cluster")
-        .with_code(0)
-        .stderr;
+    beside(&home, "hsmd backup cluster backup; hsmd cluster clone cluster dr").with_code(0);
+
+    for (first_node, reason) in [(1, "node 1 belongs to the original cluster"), (u32::MAX, "too high")] {
+        for directory in ["new", "cluster"] {
+            let line = format!("hsmd restore {directory} backup --first-node {first_node}");
+            let log = beside(&home, &line).with_code(1).stderr;
+            assert!(log.contains(reason) && !home.path("../new").exists(), "{log}");
+        }
+    }
+
+    let log = beside(&home, "hsmd restore new backup --first-node 3").with_code(0).stderr;
+    assert!(log.contains("warning: dr also has node ID 3;"), "{log}");
+    let advised = format!("rm -r new; hsmd restore new backup {}", between(&log, "`", "`"));
+    assert_eq!(beside(&home, &advised).with_code(0).stderr, "");
+
+    // The commands that replace a cluster keep the option.
+    beside(&home, "hsmd restore cluster backup --first-node 20 2>&1 | tail -n 2 | sh -e").with_code(0);
+    let members = members(&home, "cluster");
+    assert!(members[0].starts_with("20 ") && members[1].starts_with("21 "), "{members:?}");
+}
+
+#[test]
+fn a_new_member_that_is_given_the_node_id_of_a_clone_gets_a_warning() {
+    let home = Cluster::new(2);
+    let line = "hsmd cluster clone cluster --dir dr; hsmd cluster add-member --dir cluster --node-id 2";
+    let log = beside(&home, line).with_code(0).stderr;
     assert!(log.contains("dr also has node ID 2"), "{log}");
 
     let again = format!(

@@ -90,15 +90,8 @@ fn create_clone(
     }
 
     let source_members = &backup.settings.members;
-    let next_free = next_node_id(source_members);
-    let first_id = first_node.unwrap_or(next_free);
-    if first_id > MAX_FIRST_NODE {
-        return Err(InitError::FirstNode(first_id));
-    }
-    let node_ids = first_id..first_id.saturating_add(new.nodes);
-    if let Some(taken) = source_members.iter().find(|member| node_ids.contains(&member.node_id)) {
-        return Err(InitError::NodeTaken(taken.node_id, next_free));
-    }
+    let first_id = first_node.unwrap_or(next_node_id(source_members));
+    check_node_ids(first_id, new.nodes, source_members)?;
 
     let mut members = members(new, options)?;
     members.iter_mut().for_each(|member| member.node_id = member.node_id.saturating_add(first_id));
@@ -110,6 +103,18 @@ fn create_clone(
         new.names,
         options.durability,
     )
+}
+
+/// Fails if `count` node IDs from `first` on are too high, or if a member of the source cluster has any of them.
+pub(super) fn check_node_ids(first: u32, count: u32, source_members: &[Member]) -> Result<(), InitError> {
+    if first > MAX_FIRST_NODE {
+        return Err(InitError::FirstNode(first));
+    }
+    let node_ids = first..first.saturating_add(count);
+    match source_members.iter().find(|member| node_ids.contains(&member.node_id)) {
+        Some(taken) => Err(InitError::NodeTaken(taken.node_id, next_node_id(source_members))),
+        None => Ok(()),
+    }
 }
 
 /// Writes the directory of a cluster with these members, each of which gets the backup's users and keys.

@@ -9,7 +9,7 @@ use super::addresses::{Addresses, is_in_use};
 use super::backup::Backup;
 use super::clone::next_node_id;
 use super::init::{InitError, NewCluster, Options, members};
-use super::relatives::{Relative, relatives};
+use super::relatives::{Relative, describe_taken_nodes, relatives};
 use crate::storage::directory::CONFIG;
 use files::shell_argument;
 use protocol::device::Member;
@@ -63,8 +63,7 @@ impl Neighbours {
 
     /// Returns the first of `nodes` consecutive node IDs after the source's that no relative has.
     pub(super) fn first_free_node(&self, nodes: u32) -> u32 {
-        let is_free =
-            |first: &u32| self.relatives.iter().all(|it| shared_nodes(it, *first, nodes).is_empty());
+        let is_free = |first: &u32| self.relatives.iter().all(|it| it.shared_nodes(*first, nodes).is_empty());
         (next_node_id(&self.source_members)..u32::MAX).find(is_free).unwrap_or(u32::MAX)
     }
 
@@ -117,9 +116,8 @@ impl Neighbours {
             free_values.push(self.free_address_options(cluster, options));
         }
 
-        let taken = self.taken_nodes(first_node, cluster.nodes);
-        if !taken.is_empty() {
-            sentences.push(format!("{}; such HSMs give the same handle to different keys", taken.join("; ")));
+        if let Some(taken) = describe_taken_nodes(&self.relatives, first_node, cluster.nodes) {
+            sentences.push(taken);
             free_values.push(format!("--first-node {}", self.first_free_node(cluster.nodes)));
         }
 
@@ -161,16 +159,6 @@ impl Neighbours {
         Ok(clauses.iter().map(|(holder, all)| format!("{holder} also has {}", all.join(", "))).collect())
     }
 
-    /// Says who else has `count` node IDs from `first` on, in clauses such as `dr also has node ID 2`.
-    fn taken_nodes(&self, first: u32, count: u32) -> Vec<String> {
-        let clause = |relative: &Relative| match shared_nodes(relative, first, count).as_slice() {
-            [] => None,
-            [id] => Some(format!("{} also has node ID {id}", relative.directory.display())),
-            ids => Some(format!("{} also has node IDs {}", relative.directory.display(), ids.join(", "))),
-        };
-        self.relatives.iter().filter_map(clause).collect()
-    }
-
     /// Returns the options of `hsmd cluster` that move a cluster to free addresses, such as `--net 127.0.3.0`.
     fn free_address_options(&self, cluster: &NewCluster, options: &Options) -> String {
         match self.on_free_port(cluster, None, options) {
@@ -186,9 +174,4 @@ impl Neighbours {
 /// Returns the sockets on which the HSMs of a new cluster will listen.
 pub(super) fn sockets(cluster: &NewCluster, options: &Options) -> Result<Vec<SocketAddr>, InitError> {
     members(cluster, options)?.iter().map(|member| options.listen_address(member)).collect()
-}
-
-/// Returns, as text, those of `count` node IDs from `first` on that a relative has.
-fn shared_nodes(relative: &Relative, first: u32, count: u32) -> Vec<String> {
-    relative.node_ids.range(first..first.saturating_add(count)).map(u32::to_string).collect()
 }

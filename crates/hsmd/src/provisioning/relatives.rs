@@ -11,6 +11,7 @@ use zeroize::Zeroizing;
 
 use super::addresses::Addresses;
 use super::backup::Backup;
+use super::clone::MAX_FIRST_NODE;
 use crate::storage::directory::{FAMILY, present_hsm_directories, read_removed, read_settings};
 use crate::storage::private_files::parent;
 use crate::storage::removed::MemberEntry;
@@ -47,6 +48,15 @@ pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
     relatives
 }
 
+/// Returns the default node ID of a cluster's new member: `lowest`, or if a relative has that ID, the ID after those of
+/// all relatives. `backup` is that of any member.
+pub(super) fn free_node_id(cluster: &Path, lowest: u32, backup: &Backup) -> u32 {
+    let relatives = relatives(backup, &[cluster]);
+    let is_taken = relatives.iter().any(|relative| relative.node_ids.contains(&lowest));
+    let free = node_id_after(&relatives);
+    if is_taken && free <= MAX_FIRST_NODE { free } else { lowest }
+}
+
 /// Warns if a relative has the node ID of a cluster's new member. `backup` is that of any member.
 pub(super) fn warn_of_taken_node_id(cluster: &Path, new: &MemberEntry, backup: &Backup) {
     let relatives = relatives(backup, &[cluster]);
@@ -62,6 +72,19 @@ pub(super) fn warn_of_taken_node_id(cluster: &Path, new: &MemberEntry, backup: &
     }
 }
 
+/// Says which relatives have any of `count` node IDs from `first` on, and why that matters. The sentence has no full
+/// stop.
+pub(super) fn describe_taken_nodes(relatives: &[Relative], first: u32, count: u32) -> Option<String> {
+    let clause = |relative: &Relative| match relative.shared_nodes(first, count).as_slice() {
+        [] => None,
+        [id] => Some(format!("{} also has node ID {id}", relative.directory.display())),
+        ids => Some(format!("{} also has node IDs {}", relative.directory.display(), ids.join(", "))),
+    };
+    let clauses: Vec<_> = relatives.iter().filter_map(clause).collect();
+    (!clauses.is_empty())
+        .then(|| format!("{}; such HSMs give the same handle to different keys", clauses.join("; ")))
+}
+
 /// Returns the node ID that follows those of all these relatives.
 pub(super) fn node_id_after(relatives: &[Relative]) -> u32 {
     let highest = relatives.iter().filter_map(|relative| relative.node_ids.last()).max();
@@ -69,6 +92,11 @@ pub(super) fn node_id_after(relatives: &[Relative]) -> u32 {
 }
 
 impl Relative {
+    /// Returns, as text, those of `count` node IDs from `first` on that this cluster has.
+    pub(super) fn shared_nodes(&self, first: u32, count: u32) -> Vec<String> {
+        self.node_ids.range(first..first.saturating_add(count)).map(u32::to_string).collect()
+    }
+
     fn read(directory: PathBuf, family_key: &[u8]) -> Option<Self> {
         let mut members = Vec::new();
         let mut listeners = Vec::new();

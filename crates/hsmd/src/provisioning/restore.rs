@@ -6,13 +6,36 @@ use std::{fs, iter};
 
 use super::addresses::is_in_use;
 use super::backup::Backup;
-use super::clone::{MAX_FIRST_NODE, next_node_id, write_cluster};
+use super::clone::{check_node_ids, next_node_id, write_cluster};
 use super::init::{InitError, Names};
-use super::relatives::{node_id_after, relatives};
+use super::relatives::{describe_taken_nodes, node_id_after, relatives};
 use super::roster::{own_listen_address, shared_listen_address};
 use crate::storage::private_files::Durability;
 use crate::storage::settings::Settings;
+use files::shell_argument;
 use protocol::device::Member;
+
+/// Optional parameters of a restoration.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RestoreOptions {
+    /// The node ID of the first HSM. The default follows the IDs in the backup, and those of the related clusters beside
+    /// the new directory.
+    pub first_node: Option<u32>,
+}
+
+impl RestoreOptions {
+    /// Checks these options against a backup, as [`restore_with`] does, but creates nothing.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the first node ID is too high, or if an HSM would get the node ID of one of the backup's members.
+    pub fn check(&self, backup: &Backup) -> Result<(), RestoreError> {
+        let Some(first_node) = self.first_node else { return Ok(()) };
+        let members = &backup.settings.members;
+        Ok(check_node_ids(first_node, count(members), members)?)
+    }
+}
 
 /// A cluster that has been restored.
 #[derive(Debug)]
@@ -22,6 +45,8 @@ pub struct Restoration {
     pub members: Vec<Member>,
     /// The directories beside the new one that have a cluster of the same clone family at one of its addresses.
     pub relatives_at_same_addresses: Vec<PathBuf>,
+    /// The warning for the user, if a related cluster beside the new directory has one of its node IDs.
+    pub collision_warning: Option<String>,
 }
 
 /// An error from restoring a cluster. Nothing was created.
@@ -47,6 +72,19 @@ pub enum RestoreError {
 ///
 /// Fails if a program listens on one of the addresses, `dir` is not empty, or a file cannot be written.
 pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError> {
+    restore_with(dir, backup, &RestoreOptions::default())
+}
+
+/// Like [`restore`], with options.
+///
+/// # Errors
+///
+/// Fails like [`restore`], or if an HSM would get the node ID of one of the backup's members.
+pub fn restore_with(
+    dir: &Path,
+    backup: &Backup,
+    options: &RestoreOptions,
+) -> Result<Restoration, RestoreError> {
     let mut members = backup.settings.members.clone();
     if members.is_empty() {
         return Err(InitError::Nodes(0).into());
@@ -59,20 +97,30 @@ pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError>
 
     let target = target_of(dir);
     let mut relatives = relatives(backup, &[dir, &target]);
-    let first_node = next_node_id(&members).max(node_id_after(&relatives));
-    if first_node > MAX_FIRST_NODE {
-        return Err(InitError::FirstNode(first_node).into());
-    }
+    let free_node = next_node_id(&members).max(node_id_after(&relatives));
+    let first_node = options.first_node.unwrap_or(free_node);
+    check_node_ids(first_node, count(&members), &members)?;
     for (member, node_id) in members.iter_mut().zip(first_node..) {
         member.node_id = node_id;
     }
     write_cluster(&target, backup, &members, listen_address, Names::Random, Durability::Durable)?;
 
+    let collision_warning = describe_taken_nodes(&relatives, first_node, count(&members)).map(|taken| {
+        format!(
+            "{taken}. To keep the clusters apart, remove {}, and restore it again with `--first-node {free_node}`",
+            shell_argument(&target)
+        )
+    });
     relatives.retain(|relative| sockets.iter().any(|socket| relative.addresses.overlaps(*socket)));
     Ok(Restoration {
         members,
         relatives_at_same_addresses: relatives.into_iter().map(|it| it.directory).collect(),
+        collision_warning,
     })
+}
+
+fn count(members: &[Member]) -> u32 {
+    u32::try_from(members.len()).unwrap_or(u32::MAX)
 }
 
 /// Returns where a member listens. A backup has only the settings of one HSM, so the others are taken to be like it.

@@ -15,7 +15,7 @@ use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, Options, identity, listen_address};
 use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
-use super::relatives::warn_of_taken_node_id;
+use super::relatives::{free_node_id, warn_of_taken_node_id};
 use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::socket::is_served;
@@ -43,7 +43,8 @@ pub struct NewMember {
     /// The port. If the host already has members, the default is the port after the highest of theirs. Otherwise it is
     /// the last member's port.
     pub port: Option<u16>,
-    /// The node ID. The default is one more than the highest that the cluster has had.
+    /// The node ID. The default is one more than the highest that the cluster has had. If a clone beside the cluster has
+    /// that ID, the default follows the IDs of all such clones.
     pub node_id: Option<u32>,
     /// The directory of the member to copy. The default is any member, if all have the same users.
     pub donor: Option<PathBuf>,
@@ -124,7 +125,7 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
         None => donor::any(&others)?.ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
     };
     let template = read_donor()?;
-    let (entry, listen) = roster.next_entry(new, &template.settings)?;
+    let (entry, listen) = roster.next_entry(new, &template)?;
     let directory = cluster.join(&entry.directory);
     // Users are not replicated, so the new member must not miss a change of users. Once the HSMs list the new member,
     // clients change no user until that member runs. Therefore update the lists first, and only then read the donor
@@ -256,11 +257,11 @@ impl Roster {
         self.entries.iter().map(|entry| self.cluster.join(&entry.directory))
     }
 
-    /// Returns the entry and listen address of a new member. `template` is an existing member's settings.
+    /// Returns the entry and listen address of a new member. `template` is a backup of an existing member.
     fn next_entry(
         &self,
         new: &NewMember,
-        template: &Settings,
+        template: &Backup,
     ) -> Result<(MemberEntry, SocketAddr), RosterError> {
         let count = u32::try_from(self.entries.len()).unwrap_or(u32::MAX);
         // Skip the names of the current members' directories, and take the first unused name.
@@ -269,12 +270,12 @@ impl Roster {
         let current_and_removed = self.entries.iter().chain(&self.removed.0);
         let lowest_id =
             current_and_removed.map(|entry| entry.member.node_id.saturating_add(1)).max().unwrap_or_default();
-        let node_id = new.node_id.unwrap_or(lowest_id);
+        let node_id = new.node_id.unwrap_or_else(|| free_node_id(&self.cluster, lowest_id, template));
         if !(lowest_id..=MAX_FIRST_NODE).contains(&node_id) {
             return Err(RosterError::NodeId(lowest_id));
         }
         let members: Vec<_> = self.entries.iter().map(|entry| entry.member.clone()).collect();
-        let (member, listen) = assign_address(node_id, new, &members, template.listen.ip())?;
+        let (member, listen) = assign_address(node_id, new, &members, template.settings.listen.ip())?;
         Ok((MemberEntry { directory, member }, listen))
     }
 
