@@ -48,15 +48,20 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
     command
 }
 
-/// Describes a configuration error. If the file is missing, or the path is a cluster's directory instead of a file, the
+/// Describes a configuration error. If the file is missing, or the path is a directory instead of a file, the
 /// description also names the next step.
 #[must_use]
 pub fn describe_config_error(error: &ConfigError) -> String {
     let ConfigError::Unreadable(file) = error else { return error.to_string() };
     let path = file.path.as_path();
-    if path.join(CONFIG).is_file() {
+    if [CONFIG, PKCS11_CONFIG].iter().all(|name| path.join(name).is_file()) {
         let [console, cli] = [CONFIG, PKCS11_CONFIG].map(|name| shell_argument(path.join(name)));
         return format!("{error}\nName the configuration file in it: {console}, or for cloudhsm-cli {cli}");
+    }
+    if path.is_dir() {
+        return format!(
+            "{error}\nThis directory lacks the configuration file that a cluster's directory has"
+        );
     }
     if !file.is_missing() {
         return error.to_string();

@@ -11,6 +11,7 @@ use client::Settings;
 use client::interrupt::Interrupt;
 use files::config::Pkcs11Config;
 
+use super::config_argument;
 use super::error::{ProgramError, exit};
 use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use super::sessions::Program;
@@ -34,8 +35,8 @@ use crate::translate::proof::SCRATCH;
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 #[command(mut_args = super::help::for_other_tools(&["yes", "on_refusal", "kmu_build", "minimum_nodes"]))]
 struct Arguments {
-    /// The configuration file [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
-    #[arg(long, value_name = "FILE", global = true, value_hint = clap::ValueHint::FilePath)]
+    /// The configuration file, or a cluster's directory [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
+    #[arg(long, value_name = "FILE", global = true, value_parser = config_argument::cli_parser())]
     config: Option<PathBuf>,
 
     #[command(flatten)]

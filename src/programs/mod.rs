@@ -5,6 +5,7 @@
 pub mod cloudhsm_cli;
 pub mod cloudhsm_client;
 pub mod cloudhsm_mgmt_util;
+mod config_argument;
 pub mod configure;
 #[cfg(feature = "service")]
 pub mod configure_component;

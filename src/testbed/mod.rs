@@ -59,6 +59,7 @@ pub(crate) use origins::{Origins, Printed};
 pub(crate) use piped::DirectiveError;
 pub(crate) use piped::Ending;
 pub use piped::{Driver, Piped};
+pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 pub use session::Site;
 pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;

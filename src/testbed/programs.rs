@@ -13,6 +13,12 @@ use hsmd::provisioning::client_files::configs;
 use hsmd::storage::directory::PKCS11_CONFIG;
 use protocol::device::Member;
 
+/// The file in a test cluster's directory that gives the console the addresses on which the HSMs listen.
+pub(crate) const EXEC_CONSOLE_CONFIG: &str = "console.cfg";
+
+/// The file beside it that gives those addresses to `cloudhsm-cli` and the libraries.
+pub(crate) const EXEC_APPLICATIONS_CONFIG: &str = "applications.cfg";
+
 impl Testbed {
     /// Writes two configuration files, with the ports that the system chose: one for `cloudhsm_mgmt_util`, and one for
     /// `cloudhsm-cli` and the PKCS #11 library. Both files list the original cluster first, and then any clone. Returns
@@ -30,7 +36,7 @@ impl Testbed {
         fs::copy(&cli_config, directory.join(PKCS11_CONFIG))?;
         let (console_config, _) = configs(&members, &directory);
         Ok([
-            ("CLOUDHSM_CONSOLE_CONFIG", self.write("console.cfg", &json!(console_config))?),
+            ("CLOUDHSM_CONSOLE_CONFIG", self.write(EXEC_CONSOLE_CONFIG, &json!(console_config))?),
             ("CLOUDHSM_CONFIG_FILENAME", cli_config),
             (CLUSTER_VARIABLE, directory),
         ])
@@ -61,7 +67,7 @@ impl Testbed {
         if let Some(all) = config.get_mut("clusters") {
             *all = clusters.into();
         }
-        self.write("applications.cfg", &config)
+        self.write(EXEC_APPLICATIONS_CONFIG, &config)
     }
 
     fn write(&self, name: &str, config: &Value) -> Result<PathBuf, TestbedError> {

@@ -23,7 +23,7 @@ use crate::generate::Artifact;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
-use crate::programs::{help, usage, with_manual};
+use crate::programs::{config_argument, help, usage, with_manual};
 use crate::sanitize::shell_argument;
 use crate::shell::{OnError, Prompt, Tool, code, for_command_line};
 use crate::testbed::{Driver, SessionArguments};
@@ -45,8 +45,9 @@ pub(super) struct Arguments {
     #[command(subcommand)]
     pub(super) subcommand: Option<Subcommands>,
 
-    /// The configuration file, such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; with several, their servers are numbered in order
+    /// A cluster's directory, or a configuration file such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; with several, their servers are numbered in order
     #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
+    #[arg(value_parser = config_argument::console_parser())]
     pub(super) config: Vec<PathBuf>,
 
     /// Also connect to members of the configured clusters that CONFIG does not list

@@ -15,6 +15,7 @@ use crate::console;
 use crate::dev::{DEFAULT_NODES, TypeArguments};
 use crate::kmu::Build;
 use crate::plural::counted;
+use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
 use crate::shell::OnError;
@@ -24,8 +25,9 @@ use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
 #[derive(Args)]
 #[command(mut_args = crate::programs::help::rare(&["hsm_type", "cluster_mode", "allow_unreachable", "on_error"]))]
 pub(super) struct HsmArguments {
-    /// Run on the HSMs of this configuration; can be repeated
+    /// Run on the HSMs of this configuration file or cluster directory; can be repeated
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
+    #[arg(value_parser = config_argument::console_parser())]
     pub(super) config: Vec<PathBuf>,
 
     /// Run on a test cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`

@@ -14,6 +14,7 @@ use wire::Limits;
 use super::text_file::TextFile;
 use crate::console;
 use crate::plural::counted;
+use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
 use crate::shell::code;
 use crate::testbed::Setup;
@@ -34,8 +35,9 @@ pub(super) struct TranslateArguments {
     #[arg(value_name = "SCRIPT", required = true)]
     scripts: Vec<PathBuf>,
 
-    /// Look up user IDs on the HSMs of this configuration
+    /// Look up user IDs on the HSMs of this configuration file or cluster directory
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["check", "setup"])]
+    #[arg(value_parser = config_argument::console_parser())]
     config: Option<PathBuf>,
 
     /// The commands that create the users and keys which the scripts assume, as for a transcript

@@ -23,7 +23,7 @@ use super::error::exit;
 use super::exec_config::ExecConfig;
 use super::options::{DevArguments, TerminalArguments, build_from_env, means_standard_input, with_bare_dev};
 use super::sessions::{NOT_STARTED, Program};
-use super::usage;
+use super::{config_argument, usage};
 use crate::arguments::arguments;
 use crate::command::CompletionData;
 use crate::configure::{advice, other_cluster_warning};
@@ -59,13 +59,13 @@ struct Arguments {
     #[arg(long, value_name = "KIND", exclusive = true, hide_short_help = true)]
     generate: Option<Artifact>,
 
-    /// The client's or the console's configuration file, and `singlecmd` with a command or `scriptfile` with a file
+    /// A cluster's directory, or the client's or the console's configuration file, and `singlecmd` with a command or `scriptfile` with a file
     #[arg(
         trailing_var_arg = true,
         allow_hyphen_values = true,
         value_name = "CONFIG | singlecmd | scriptfile"
     )]
-    #[arg(value_hint = clap::ValueHint::FilePath)]
+    #[arg(value_hint = clap::ValueHint::AnyPath)]
     words: Vec<String>,
 }
 
@@ -204,7 +204,9 @@ fn print_artifact(artifact: Artifact) -> io::Result<()> {
 }
 
 fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
-    let (config, source) = read_words(arguments)?;
+    let (named, source) = read_words(arguments)?;
+    let config = named.map(config_argument::for_console);
+    let config = config.as_deref();
     let mut session = arguments.session;
     if session.kmu_build.is_none() {
         session.kmu_build = build_from_env()?;

@@ -128,7 +128,7 @@ impl Reader {
         let (text, mut kind) = self.classified(line, block.code);
         // A line such as `sudo ls` is a shell command even without a shell's prompt. Below a tool's prompt, though, the
         // same text could be output, such as a key's label.
-        if kind == LineKind::Output && block.is_above_prompts(index) && shell_line::is_for_shell(line) {
+        if kind == LineKind::Output && block.is_above_prompts(index) && shell_line::may_be_for_shell(line) {
             kind = LineKind::Shell;
         }
         // Below `#! output`, the block's first line of input or output continues the block above.

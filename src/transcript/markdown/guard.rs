@@ -7,7 +7,7 @@ use super::Page;
 use super::element::CodeBlock;
 use super::lost_step::{Joined, joined_lines};
 use super::reader::Reader;
-use super::shell_line::{CONFIG_VARIABLE, Invocation, is_for_shell, sets_variable, tool_of_program};
+use super::shell_line::{CONFIG_VARIABLE, Invocation, may_be_for_shell, sets_variable, tool_of_program};
 use super::shell_words::concerns_tools;
 use crate::console::LineRules;
 use crate::shell::Tool;
@@ -16,7 +16,10 @@ use crate::transcript::line::{LineKind, shell_command};
 use crate::transcript::parsed::{ParsedLine, Source};
 
 /// The configuration of a tool that is started without naming one, in the form of [`Invocation::configuration`].
-const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc/";
+const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc";
+
+/// The languages of the blocks that have only shell commands, and no output.
+const SHELL_LANGUAGES: [&str; 4] = ["bash", "sh", "shell", "zsh"];
 
 impl Reader {
     /// Returns the numbers of a block's lines that are left out, and not known to be harmless. If a line may switch to
@@ -44,7 +47,7 @@ impl Reader {
                 is_below_shell_prompt = true;
                 started_tool = line.split_whitespace().find_map(tool_of_program);
             } else if is_below_shell_prompt
-                && !is_for_shell(line)
+                && !may_be_for_shell(line)
                 && !started_tool.is_some_and(|it| it.names_command(line))
             {
                 continue;
@@ -58,8 +61,19 @@ impl Reader {
             // it is no gap. Of the lines that get here, only those have `Source::RunBlock`.
             let is_login = lines.iter().any(|line| line.parsed.source == Source::RunBlock);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
-                self.page.note_start(number, start.tool, start.configuration());
-            } else if !(line.is_empty()
+                // If nothing shows that `cloudhsm_mgmt_util prod` starts a session, the line stays a gap. In a shell's
+                // block, it is at least no prose, and so may switch clusters.
+                let is_certain = !start.may_be_prose()
+                    || after_shell_prompt.is_some()
+                    || self.page.running_lines.contains(&indices.start);
+                if is_certain || block.language().is_some_and(|it| SHELL_LANGUAGES.contains(&it)) {
+                    self.page.note_start(number, start.tool, start.configuration());
+                }
+                if is_certain {
+                    continue;
+                }
+            }
+            if !(line.is_empty()
                 || line.starts_with('#')
                 || is_login
                 || self.page.is_declared_shell_command(number, line))
@@ -102,9 +116,10 @@ impl Page {
 }
 
 /// Returns the words of a configuration, without the usual file names that [`Invocation::configuration`] has left in
-/// them. For example, `own/cloudhsm-pkcs11.cfg` becomes `own/`.
+/// them. For example, `own/cloudhsm-pkcs11.cfg` becomes `own`.
 fn directories(configuration: &str) -> impl Iterator<Item = &str> {
     configuration
         .split(' ')
         .map(|path| path.trim_end_matches("cloudhsm-pkcs11.cfg").trim_end_matches("cloudhsm_client.cfg"))
+        .map(|directory| directory.trim_end_matches('/'))
 }

@@ -3,13 +3,17 @@
 
 use super::placeholders::{placeholders, with_sample_values};
 use crate::cli::{self, Quoting};
-use crate::shell::Tool;
+use crate::shell::{Tool, takes_value};
 
 /// The characters of a shell's pipes, lists, redirections and subshells.
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 
 /// The environment variable that names a configuration file, and so can choose another cluster.
 pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
+
+/// The words after the name of the console or of `key_mgmt_util` that choose what the program does.
+const SUBCOMMANDS: [&str; 8] =
+    ["check", "commands", "help", "record", "scriptfile", "sign", "singlecmd", "translate"];
 
 /// A tool's program, and what stands before and after its name.
 pub(super) struct Invocation<'a> {
@@ -43,19 +47,21 @@ impl<'a> Invocation<'a> {
     }
 
     /// Returns the words by which a line that starts a tool chooses its cluster, or `None` if there are none. The usual
-    /// file names are removed, so both `own/cloudhsm_mgmt_util.cfg` and `--config own/cloudhsm-cli.cfg` give `own/`.
+    /// file names are removed, so `own`, `own/cloudhsm_mgmt_util.cfg` and `--config own/cloudhsm-cli.cfg` all give `own`.
     pub(super) fn configuration(&self) -> Option<String> {
+        let bare_directories = self.bare_directories();
         let mut named = Vec::new();
         let mut previous = "";
         for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
             // The console and `key_mgmt_util` take the file without an option. A number such as `0.5` is no file.
             if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
+                || bare_directories.contains(&word)
                 || (may_be_path(word) && word.parse::<f64>().is_err() && self.tool != Tool::Cli)
             {
                 let path = word.trim_matches(['"', '\'']).trim_start_matches("./");
-                named.push(
-                    path.trim_end_matches("cloudhsm_mgmt_util.cfg").trim_end_matches("cloudhsm-cli.cfg"),
-                );
+                let path =
+                    path.trim_end_matches("cloudhsm_mgmt_util.cfg").trim_end_matches("cloudhsm-cli.cfg");
+                named.push(path.trim_end_matches('/'));
             }
             previous = word;
         }
@@ -72,12 +78,43 @@ impl<'a> Invocation<'a> {
                 words.into_iter().filter(|word| *word != "interactive").collect()
             }
             Tool::Cli => return None,
-            Tool::Console => words.into_iter().skip_while(|word| may_be_path(word)).collect(),
+            Tool::Console => words
+                .into_iter()
+                .skip_while(|word| may_be_path(word) || may_be_bare_directory(word))
+                .collect(),
             Tool::Keys => words,
         };
         let runs_commands = options.iter().any(|word| ["-c", "-f", "--command", "--file"].contains(word));
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
     }
+
+    /// Returns whether the tool's name is followed by a plain word, before any option. The line may then name a cluster's
+    /// directory, but it may just as well be prose or output, such as `cloudhsm_mgmt_util exited`.
+    pub(super) fn may_be_prose(&self) -> bool {
+        let mut before_options = words(self.arguments).into_iter().take_while(|word| !word.starts_with('-'));
+        self.tool != Tool::Cli && before_options.any(may_be_bare_directory)
+    }
+
+    /// Returns the arguments that may be the bare names of clusters' directories, such as `prod` in `--yes prod`.
+    fn bare_directories(&self) -> Vec<&'a str> {
+        let mut directories = Vec::new();
+        let mut previous = "";
+        for word in words(self.arguments) {
+            if self.tool != Tool::Cli && may_be_bare_directory(word) && !takes_value(previous) {
+                directories.push(word);
+            }
+            previous = word;
+        }
+        directories
+    }
+}
+
+/// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;
+/// rejects `check`, `listUsers` and `key_mgmt_util`.
+fn may_be_bare_directory(word: &str) -> bool {
+    let is_command = [Tool::Console, Tool::Keys].iter().any(|tool| tool.command(word) == Some(word));
+    let is_reserved = is_command || SUBCOMMANDS.contains(&word) || tool_of_program(word).is_some();
+    !is_reserved && !word.starts_with('-') && !may_be_path(word)
 }
 
 /// Returns whether a word looks like a path, or has a placeholder or a variable that may stand for a path.
@@ -88,8 +125,14 @@ fn may_be_path(word: &str) -> bool {
 /// Returns whether a line without any prompt is certainly meant for a shell, and is neither output nor a password.
 pub(super) fn is_for_shell(line: &str) -> bool {
     let (word, arguments) = first_word(line);
+    let is_start = |it: Invocation<'_>| it.start_options().is_some() && !it.may_be_prose();
     (["sudo", "export"].contains(&word) && !arguments.is_empty())
-        || Invocation::parse(line).is_some_and(|it| it.start_options().is_some())
+        || Invocation::parse(line).is_some_and(is_start)
+}
+
+/// Like [`is_for_shell`], but also accepts a line that may only be prose, such as `cloudhsm_mgmt_util prod`.
+pub(super) fn may_be_for_shell(line: &str) -> bool {
+    is_for_shell(line) || Invocation::parse(line).is_some_and(|it| it.may_be_prose() && it.is_start())
 }
 
 /// Returns a line without a leading `sudo` and its options.

@@ -3,11 +3,7 @@
 //! In `$ cloudhsm_mgmt_util --timeout 5 staging.cfg < users.txt`, the configuration file is `staging.cfg`.
 
 use super::Session;
-use crate::shell::Tool;
-
-/// The options of the two old tools that take the next word as their value.
-const OPTIONS_WITH_VALUE: &str = "-c --clone --command --dev --dev-dir -f --fault --file --generate --hsm-type \
-    --kmu-build --minimum-nodes --mode --on-error --on-refusal --output --setup --terminal --timeout";
+use crate::shell::{Tool, takes_value};
 
 /// The spellings of the variable in which `hsmd exec` names its test cluster's configuration. A translation takes that
 /// cluster for the user's default cluster.
@@ -51,12 +47,6 @@ pub(super) fn session_with(tool: Tool, arguments: &[&str]) -> Session {
     let config = config.filter(|word| *word != "scriptfile" && !TEST_CONFIG.contains(word));
     let is_confirmed = arguments.iter().any(|word| ["-y", "--yes"].contains(word));
     Session { is_confirmed, ..Session::new(tool, config) }
-}
-
-fn takes_value(word: &str) -> bool {
-    // `-y` can be joined with another short option, as in `-yf FILE`.
-    let option = word.strip_prefix("-y").map_or_else(|| word.to_owned(), |rest| format!("-{rest}"));
-    OPTIONS_WITH_VALUE.split_ascii_whitespace().any(|listed| listed == option)
 }
 
 /// Returns the words that the shell passes to the program, which are all but the redirections.

@@ -106,6 +106,27 @@ fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
 }
 
 #[test]
+fn a_bare_directory_without_a_shells_prompt_is_a_start_only_where_it_cannot_be_prose() {
+    let cluster = Lasting::new();
+    let first = fenced("$ cloudhsm_mgmt_util east");
+    // The results are those without and with `--strict`.
+    for (second, deletes) in [
+        ("```text\ncloudhsm_mgmt_util exited\n```\n\n".to_owned(), [true, false]),
+        (fenced("$ cloudhsm_mgmt_util east\ncloudhsm_mgmt_util west"), [true, false]),
+        ("```sh\ncloudhsm_mgmt_util west\n```\n\n".to_owned(), [false, false]),
+        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util west")), [false, false]),
+        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util east")), [true, true]),
+        (fenced("cloudhsm_mgmt_util west\naws-cloudhsm>listUsers"), [false, false]),
+        (fenced("cloudhsm_mgmt_util east\naws-cloudhsm>listUsers"), [true, true]),
+    ] {
+        for (options, deletes) in [&[][..], &["--strict"]].into_iter().zip(deletes) {
+            let (has_run, report) = cluster.deletes(&[&format!("{first}{second}")], &deletion(), options);
+            assert_eq!(has_run, deletes, "{second}{options:?}\n{report}");
+        }
+    }
+}
+
+#[test]
 fn nothing_is_deleted_below_a_turn_to_another_cluster() {
     let cluster = Lasting::new();
     for (first, second, differs) in [
@@ -135,6 +156,15 @@ fn nothing_is_deleted_below_a_turn_to_another_cluster() {
         ("cloudhsm-cli interactive --config=west/cloudhsm-cli.cfg", true),
         ("CLOUDHSM_CONFIG_FILENAME=west.cfg cloudhsm-cli interactive", true),
         ("key_mgmt_util west.cfg", true),
+        ("cloudhsm_mgmt_util east", false),
+        ("cloudhsm_mgmt_util west --yes", true),
+        ("cloudhsm_mgmt_util east west", true),
+        ("cloudhsm_mgmt_util --yes west", true),
+        ("cloudhsm_mgmt_util east --all-members west", true),
+        ("cloudhsm_mgmt_util --on-error stop --yes east --output=json", false),
+        ("key_mgmt_util ./east/", false),
+        ("key_mgmt_util west", true),
+        ("cloudhsm-cli interactive --config east", false),
         ("cloudhsm-cli interactive --config east/cloudhsm-pkcs11.cfg", false),
         ("key_mgmt_util east/cloudhsm_client.cfg", false),
         ("key_mgmt_util west/cloudhsm_client.cfg", true),

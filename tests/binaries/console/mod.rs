@@ -1,5 +1,6 @@
 //! The management console as a program: its start, its configuration, its scripts and its exit codes.
 
+mod cluster_directory;
 mod commands;
 mod debug_log;
 mod exit_code;

@@ -181,18 +181,17 @@ fn both_tools_share_a_development_cluster_by_the_option_that_they_name() {
 }
 
 #[test]
-fn a_clusters_directory_leads_to_its_configuration() {
+fn a_clusters_directory_in_a_variable_leads_to_its_configuration() {
     let cluster = Cluster::new(1);
     let _daemon = cluster.run();
-    let directory = cluster.path("");
     for program in [console, kmu] {
-        let advice = run(&mut program(&[utf8(&directory)]), "").with_code(2).stderr;
-        run(&mut program(&[between(&advice, "in it: ", ", or")]), "listUsers\n").with_code(0);
         let advice = run(&mut program(&[utf8(&cluster.path("own.cfg"))]), "").with_code(2).stderr;
         assert!(!advice.contains("configure --cluster"), "{advice}");
     }
-    let list = |config: &str| run(&mut cli(&["--config", config, "user", "list"]), "");
-    list(between(&list(utf8(&directory)).with_code(2).stderr, "for cloudhsm-cli ", "\n")).with_code(0);
+
+    let list = |config: &str| run(cli(&["user", "list"]).env("CLOUDHSM_CONFIG_FILENAME", config), "");
+    let advice = list(utf8(&cluster.path(""))).with_code(2).stderr;
+    list(between(&advice, "for cloudhsm-cli ", "\n")).with_code(0);
 }
 
 #[test]

@@ -38,6 +38,7 @@ fn a_related_cluster_at_the_same_addresses_gets_one_warning() {
         assert_eq!(log.matches("is not an HSM of").count(), 1, "{line}: {log}");
         assert!(!log.contains("failed"), "an expect script would react to {log}");
         assert_eq!(log_of(line, "cluster"), "");
+        assert_eq!(beside(&first, &line.replace("CONFIG", "failed-over")).with_code(0).stderr, log);
     }
 
     let list = "cloudhsm_mgmt_util CONFIG -c listUsers";
