@@ -21,7 +21,7 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
-use super::{backup, ignore_signals, print};
+use super::{backup, ignore_signals, print, warn_of};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
 
@@ -148,15 +148,13 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             if let Some(file) = from_backup {
                 let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
-                if let Some(warning) =
-                    placement::collision_warning(&dir.path, &new, &backup, first_node, &options)
-                {
-                    report(&format!("hsmd: warning: {warning}"));
-                }
+                warn_of(placement::collision_warning(&dir.path, &new, &backup, first_node, &options));
                 return next::print_start_steps("Created", &dir.path, Users::OfBackup);
             }
 
-            match init::cluster_with(&dir.path, &new, &options)? {
+            let csr = init::cluster_with(&dir.path, &new, &options)?;
+            warn_of(placement::address_warning(&dir.path, &new, &options));
+            match csr {
                 Some(csr) => next::print_csr_steps(&dir.path, &csr),
                 None => next::print_start_steps("Created", &dir.path, Users::New),
             }

@@ -34,8 +34,8 @@ use daemon::Options;
 use hsm::Unlock;
 use hsmd::faults::FaultSpec;
 use hsmd::provisioning::init::{self};
-use hsmd::provisioning::unlock;
 use hsmd::provisioning::zeroize::ZeroizeTarget;
+use hsmd::provisioning::{placement, unlock};
 use hsmd::storage::directory::{FAMILY, KEY, MASTER, STORE, is_cluster_directory};
 use hsmd::storage::settings::HashCost;
 use monitoring::ready;
@@ -317,6 +317,7 @@ fn ignore_signals() -> Result<(), HsmdError> {
 fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), HsmdError> {
     ignore_signals()?;
     init::hsm(dir, listen, node_id, HashCost::default())?;
+    warn_of(placement::listen_warning(dir, listen));
     next::print_start_steps("Created", dir, Users::New)
 }
 
@@ -383,6 +384,13 @@ fn copies_in(dir: &Path) -> BTreeSet<PathBuf> {
     let is_named_after_store = |path: &Path| path.file_stem().is_some_and(|stem| stem == STORE);
     let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     paths.filter(|path| !is_own(path) && (files::is_store(path) || is_named_after_store(path))).collect()
+}
+
+/// Prints a warning, if there is one.
+fn warn_of(warning: Option<impl Display>) {
+    if let Some(warning) = warning {
+        console::report(&format!("hsmd: warning: {warning}"));
+    }
 }
 
 fn print(text: &str) -> Result<(), HsmdError> {

@@ -10,8 +10,7 @@ use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
-use super::{backup, ignore_signals};
-use crate::console::report;
+use super::{backup, ignore_signals, warn_of};
 
 #[derive(clap::Args)]
 #[command(
@@ -45,9 +44,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
 
     ignore_signals()?;
     let restored = restore_with(dir, &backup, &options)?;
-    if let Some(warning) = &restored.collision_warning {
-        report(&format!("hsmd: warning: {warning}"));
-    }
+    warn_of(restored.collision_warning.as_ref());
     next::print_restoration_steps(dir, &restored)
 }
 

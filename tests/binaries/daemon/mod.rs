@@ -9,6 +9,7 @@ mod data_directory;
 mod log;
 mod long_lived;
 pub(crate) mod metrics;
+mod new_directory;
 mod newest_backup;
 mod notify;
 mod relatives;

@@ -1,5 +1,6 @@
 //! Keeps a new clone apart from its source and its *relatives*, the other clusters of its clone family that lie
 //! nearby. This module chooses free addresses and node IDs, and describes the collisions of a clone that has others.
+//! It also warns if a running program has an address of a cluster that is no clone.
 
 use std::iter;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -25,6 +26,9 @@ const PORT_STEP: usize = 100;
 /// The highest port that is tried.
 const LAST_PORT: u16 = 9999;
 
+/// What a warning calls the unknown holder of an address.
+const LISTENER: &str = "a running program";
+
 /// Returns a warning if the cluster that [`clone_cluster_with`](super::clone::clone_cluster_with) has created from these
 /// arguments has an address or a node ID that is taken. That is no error, because the cluster may replace a lost one.
 #[must_use]
@@ -38,6 +42,37 @@ pub fn collision_warning(
     let source = &backup.settings;
     let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
     neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
+}
+
+/// Returns a warning if a program listens at an address of the cluster that [`cluster_with`](super::init::cluster_with)
+/// has created from these arguments. That is no error, because the cluster may be meant to run later.
+#[must_use]
+pub fn address_warning(dir: &Path, new: &NewCluster, options: &Options) -> Option<String> {
+    // Without a source and relatives, only a running program can have an address.
+    let neighbours = Neighbours::new(&[], Vec::new(), Vec::new());
+    let taken = neighbours.taken_addresses(new, options).ok().filter(|taken| !taken.is_empty())?;
+    Some(describe_listener(&taken.join("; "), dir, &neighbours.free_address_options(new, options)))
+}
+
+/// Like [`address_warning`], for the single HSM that [`hsm`](super::init::hsm) has created.
+#[must_use]
+pub fn listen_warning(dir: &Path, listen: SocketAddr) -> Option<String> {
+    if !is_in_use(listen) {
+        return None;
+    }
+
+    let mut sockets = (PORT..=LAST_PORT).step_by(PORT_STEP).map(|port| SocketAddr::new(listen.ip(), port));
+    let free = sockets.find(|socket| !is_in_use(*socket)).map_or("ADDRESS".to_owned(), |it| it.to_string());
+    let taken = format!("{LISTENER} also has {listen}");
+    Some(describe_listener(&taken, dir, &format!("--listen {}", shell_argument(free))))
+}
+
+fn describe_listener(taken: &str, dir: &Path, free_options: &str) -> String {
+    format!(
+        "{taken}; no new HSM can start there while that program runs. To run both, remove {}, and create it again with \
+         `{free_options}`",
+        shell_argument(dir)
+    )
 }
 
 /// The clusters whose addresses and node IDs a new clone should avoid.
@@ -147,7 +182,7 @@ impl Neighbours {
             } else if let Some(relative) = self.relatives.iter().find(|it| it.addresses.overlaps(socket)) {
                 relative.directory.display().to_string()
             } else if is_in_use(socket) {
-                "a running program".to_owned()
+                LISTENER.to_owned()
             } else {
                 continue;
             };
