@@ -1,4 +1,5 @@
-//! Warnings about input that is used although it is probably not what its author meant.
+//! Warnings that the program prints for code that cannot print. Most are about input that is used although it is probably
+//! not what its author meant.
 
 use std::sync::OnceLock;
 
@@ -10,7 +11,8 @@ pub fn report_warnings_with(report: fn(&str)) {
     REPORT.get_or_init(|| report);
 }
 
-pub(crate) fn warn(message: &str) {
+/// Gives a warning, in the way that [`report_warnings_with`] has chosen.
+pub fn warn(message: &str) {
     match REPORT.get() {
         Some(report) => report(message),
         None => tracing::warn!("{message}"),

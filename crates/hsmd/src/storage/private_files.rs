@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
+use super::empty_directory::EmptyDirectory;
 use files::{Readers, StagedFile, os_error_text};
 
 #[expect(deprecated, reason = "keeps the earlier path")]
@@ -41,7 +42,8 @@ pub enum Durability {
 /// Creates the directory `dir` atomically, so that an interruption never leaves a partial HSM.
 ///
 /// `populate` receives a temporary directory to fill, and the final path. If it succeeds, the temporary
-/// directory is synced with all that it contains, and renamed to `dir`.
+/// directory is synced with all that it contains, and renamed to `dir`. So an empty directory at `dir` is replaced, and
+/// not filled.
 pub fn create_directory<E: From<WriteError>>(
     dir: &Path,
     populate: impl FnOnce(&Path, &Path) -> Result<(), E>,
@@ -55,21 +57,28 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     dir: &Path,
     populate: impl FnOnce(&Path, &Path) -> Result<(), E>,
 ) -> Result<(), E> {
-    let unwritable = unwritable(dir);
+    let replaced = EmptyDirectory::at(dir);
+    let unwritable = |error| match &replaced {
+        Some(empty) => WriteError::Unwritable(dir.to_owned(), empty.explain(error)),
+        None => WriteError::Unwritable(dir.to_owned(), error),
+    };
+
     let parent = parent(dir);
     fs::create_dir_all(parent).map_err(unwritable)?;
-    let name = dir.file_name().ok_or_else(|| unwritable(io::ErrorKind::InvalidInput.into()))?;
-    let destination = parent.canonicalize().map_err(unwritable)?.join(name);
     // The new directory may replace an empty directory, but nothing else.
-    let is_occupied =
-        fs::read_dir(&destination).map_or(destination.exists(), |mut entries| entries.next().is_some());
-    if is_occupied {
+    // `components` removes a final slash, with which a plain file would seem absent.
+    let exists = dir.components().as_path().exists();
+    if fs::read_dir(dir).map_or(exists, |mut entries| entries.next().is_some()) {
         return Err(WriteError::NotEmpty(dir.to_owned()).into());
     }
+    let name = dir.file_name().ok_or_else(|| unwritable(io::ErrorKind::InvalidInput.into()))?;
+    let destination = parent.canonicalize().map_err(unwritable)?.join(name);
+
     let private = Permissions::from_mode(0o700);
     let staging = tempfile::Builder::new().prefix(".hsmd-init-").permissions(private).tempdir_in(parent);
     let staging = staging.map_err(unwritable)?;
     populate(staging.path(), &destination)?;
+
     // Sync the entries first, then the directory's own name: after a crash `dir` is either absent or
     // complete.
     // Loses nothing: a directory can replace only an empty directory.
@@ -81,6 +90,10 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     renamed.map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
     let _ = staging.keep();
+
+    if let Some(empty) = &replaced {
+        empty.warn_of_replacement(&destination);
+    }
     Ok(())
 }
 
