@@ -279,6 +279,12 @@ pub(crate) enum FindingKind {
     ShellCommand,
     #[error("skipped, as it states no cluster; <!-- #! cluster N --> makes it a test")]
     NoTest,
+    /// The page only shows sessions, and its author has said so.
+    #[error("skipped, as it states no cluster, and all its sessions are below `#! skip`")]
+    OnlySkippedSessions,
+    /// A file in a directory has a tool's prompt, but not the extension of a test.
+    #[error("skipped, as its name does not end in .transcript; rename it to make it a test")]
+    OtherExtension,
     #[error("skipped, as it cannot be read: {0}")]
     Unreadable(String),
 

@@ -68,6 +68,11 @@ impl Runbook {
         self.page.as_ref().is_some_and(|page| page.has_prompt || page.quotes_test)
     }
 
+    /// Returns whether a page shows sessions, and has every one of them below a `#! skip`.
+    pub(crate) fn skips_all_sessions(&self) -> bool {
+        self.page.as_ref().is_some_and(|page| page.has_prompt && !page.has_unskipped_prompt)
+    }
+
     pub(crate) fn has_sessions(&self) -> bool {
         !self.turns.is_empty()
     }

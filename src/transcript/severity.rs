@@ -29,8 +29,8 @@ impl Finding {
     /// Returns whether this finding fails the file under `--strict`. Warnings do, and so do the two caveats whose
     /// messages begin with `warning:`.
     ///
-    /// `NoTest` and `Unreadable` fail nothing, although this returns `true` for them. They say why a file was skipped,
-    /// and `--strict` does not apply to a skipped file.
+    /// This also returns `true` for the reasons why a file was skipped, such as `NoTest`, but `--strict` does not apply to
+    /// a skipped file.
     pub(crate) fn is_warning(&self) -> bool {
         self.kind.severity() == Severity::Warning
             || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))
@@ -126,6 +126,8 @@ impl FindingKind {
             | Self::UncomparedOutput
             | Self::ShellCommand
             | Self::NoTest
+            | Self::OnlySkippedSessions
+            | Self::OtherExtension
             | Self::Unreadable(_) => Severity::Warning,
             Self::UncomparedStdout | Self::StandingFault(_) | Self::SkippedSetup => Severity::Note,
         }

@@ -99,6 +99,8 @@ pub(crate) struct Page {
     pub(super) has_cluster_in_block: bool,
     /// Whether a line begins with a prompt and a command, whether it runs or not.
     pub(super) has_prompt: bool,
+    /// Whether there is such a line that no `#! skip` leaves out.
+    pub(super) has_unskipped_prompt: bool,
     /// Whether the page only quotes the directives of a test: it has a directive in a place where none is read, or
     /// `#! cluster` in a block that does not run.
     pub(super) quotes_test: bool,

@@ -159,11 +159,16 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
 
 impl Reader {
     fn read(&mut self, element: Element) {
-        if has_prompt_or_run(&element) {
+        let has_prompt = has_prompt_or_run(&element);
+        if has_prompt {
             self.page.has_prompt = true;
         }
         if self.skips(&element) {
             return;
+        }
+        // A container may have a `#! skip` of its own, so its elements decide one by one.
+        if has_prompt && !matches!(element, Element::Container(..)) {
+            self.page.has_unskipped_prompt = true;
         }
 
         match element {
@@ -391,6 +396,7 @@ impl Reader {
             FindingKind::OutsideCode | FindingKind::BehindText | FindingKind::MisspeltPrompt { .. }
         ) {
             self.page.has_prompt = true;
+            self.page.has_unskipped_prompt = true;
         }
         self.page.errors.push(error.at(index + 1));
     }

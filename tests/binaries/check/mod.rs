@@ -27,6 +27,7 @@ mod scenarios;
 mod sessions;
 mod shell_lines;
 mod skip;
+mod skipped_files;
 mod standard_output;
 mod statements;
 mod steps;

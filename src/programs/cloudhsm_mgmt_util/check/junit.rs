@@ -127,7 +127,7 @@ fn is_report(path: &Path) -> bool {
 fn problem_element(case: &Case) -> Option<&'static str> {
     match case.verdict {
         Verdict::Passed | Verdict::Updated => None,
-        Verdict::NotUpdated | Verdict::Differs => Some("failure"),
+        Verdict::NotUpdated | Verdict::Differs | Verdict::FailedAsSkipped => Some("failure"),
         Verdict::Skipped => Some("skipped"),
         // Not `skipped`, which CI services show as green.
         Verdict::Invalid | Verdict::Interrupted | Verdict::NotRun => Some("error"),

@@ -64,6 +64,11 @@ pub(super) struct CheckArguments {
     #[arg(long)]
     strict: bool,
 
+    /// Fail a page or a recording that is skipped in a directory, because it lacks `#! cluster` or the extension
+    /// .transcript, or cannot be read
+    #[arg(long)]
+    fail_skipped: bool,
+
     /// Also write the results to this file, as JUnit XML; - is standard output, and moves all else to standard error
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -104,6 +109,7 @@ Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
   2  usage or configuration error, or an invalid transcript or setup
+With --fail-skipped, a skipped page or recording gives 1.
 With --strict, a warning gives 2 if it is known before the file runs, and otherwise 1.";
 
 /// The result of one file, before anything is printed or written.
@@ -184,6 +190,9 @@ impl CheckArguments {
         let mut found = search::find(&self.transcripts);
         let setups = setups::find(&found, self.hsms.setup.as_deref(), &self.values);
         setups::skip(&mut found, &setups, self.mode());
+        if self.fail_skipped {
+            found.iter_mut().for_each(Found::fail_if_skipped);
+        }
 
         if let Some(report) = &self.junit {
             // A path such as `new/../test` leads to its file only once `new` exists. If the directory cannot be

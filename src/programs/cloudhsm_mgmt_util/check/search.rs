@@ -1,7 +1,8 @@
 //! Turns the paths on the command line of `check` into a list of files.
 //!
 //! A directory is searched for tests. These are `*.transcript` files, and pages (Markdown files) that state their
-//! cluster with `#! cluster`.
+//! cluster with `#! cluster`. Other files that may be meant as tests are reported as skipped, so that no test is lost in
+//! silence.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -11,7 +12,12 @@ use files::{AccessError, Text, limit};
 
 use super::verdict::Verdict;
 use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_markdown};
-use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, has_deletion};
+use crate::shell::Tool;
+use crate::transcript::line::{command, tool_of};
+use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, SavedText, has_deletion};
+
+/// The extensions that people give a recorded session in place of `transcript`.
+const OTHER_EXTENSIONS: [&str; 2] = ["txt", "golden"];
 
 /// A file to check, or a path that is only reported as skipped or invalid.
 pub(super) struct Found {
@@ -21,13 +27,31 @@ pub(super) struct Found {
 }
 
 impl Found {
+    fn skipped(path: PathBuf, reason: FindingKind) -> Self {
+        Self { path, verdict: Some((Verdict::Skipped, reason.into())) }
+    }
+
+    /// Returns whether this is a recorded session that is skipped because of its extension.
+    pub(super) fn is_skipped_recording(&self) -> bool {
+        self.verdict.as_ref().is_some_and(|(_, reason)| reason.kind == FindingKind::OtherExtension)
+    }
+
+    /// Implements `--fail-skipped`: fails the file if it is skipped, unless it is known to be no test.
+    pub(super) fn fail_if_skipped(&mut self) {
+        if let Some((verdict @ Verdict::Skipped, reason)) = &mut self.verdict
+            && !matches!(reason.kind, FindingKind::SkippedSetup | FindingKind::OnlySkippedSessions)
+        {
+            *verdict = Verdict::FailedAsSkipped;
+        }
+    }
+
     /// Returns whether the file may delete a key or a user. `values` has the arguments of `--var`.
     ///
     /// A file that cannot run as it is counts too, because the user may correct it for the next run. So does a pipe,
     /// which cannot be read in advance.
     pub(super) fn may_delete(&self, values: &[String], cluster: ClusterKind) -> bool {
         if let Some((verdict, _)) = self.verdict {
-            return verdict != Verdict::Skipped;
+            return !matches!(verdict, Verdict::Skipped | Verdict::FailedAsSkipped);
         }
         let Some(file) = TextFile::peek(&self.path) else { return true };
         let Some(runbook) = &file.runbook else { return has_deletion(&file.saved.text) };
@@ -83,6 +107,8 @@ fn location(path: &Path) -> PathBuf {
 fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
     let mut found = Vec::new();
     search(path, &mut found);
+    // A recording that is also named runs where it is named. In `dir dir/cleanup.txt`, it must follow the other files.
+    found.retain(|file| !(file.is_skipped_recording() && named.contains(&location(&file.path))));
     for file in found.iter_mut().filter(|file| named.contains(&location(&file.path))) {
         file.verdict = None;
     }
@@ -95,7 +121,7 @@ fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
     found
 }
 
-/// Adds the transcripts and pages below a directory. Links to directories are not followed.
+/// Adds the transcripts, pages and other recordings below a directory. Links to directories are not followed.
 fn search(directory: &Path, found: &mut Vec<Found>) {
     let entries = match fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
         Ok(entries) => entries,
@@ -115,15 +141,31 @@ fn search(directory: &Path, found: &mut Vec<Found>) {
             found.push(Found { path, verdict: None });
         } else if !is_side_file && is_markdown(&path) {
             found.extend(page(path));
+        } else if !is_side_file && is_recording(&path) {
+            found.push(Found::skipped(path, FindingKind::OtherExtension));
         }
     }
+}
+
+/// Returns whether a file with one of the [`OTHER_EXTENSIONS`] has a line that begins with a tool's prompt.
+fn is_recording(path: &Path) -> bool {
+    let has_prompt = |text: Text| SavedText::read(&text).text.lines().any(begins_with_prompt);
+    path.extension()
+        .is_some_and(|extension| OTHER_EXTENSIONS.iter().any(|it| extension.eq_ignore_ascii_case(it)))
+        && files::read_regular_text(path, limit::SCRIPT).is_ok_and(has_prompt)
+}
+
+/// The prompt of `key_mgmt_util` also begins ordinary lines, such as `Command: make all`, so it counts only before one of
+/// that tool's commands.
+fn begins_with_prompt(line: &str) -> bool {
+    command(line)
+        .is_some_and(|(prompt, typed)| tool_of(prompt) != Tool::Keys || Tool::Keys.command(typed).is_some())
 }
 
 /// Returns the entry for a Markdown file. A test is to be played. A file that is unreadable, or that a reader might
 /// take for a test, is reported as skipped. Any other file is ignored.
 fn page(path: PathBuf) -> Option<Found> {
-    let skipped =
-        |path, reason: FindingKind| Some(Found { path, verdict: Some((Verdict::Skipped, reason.into())) });
+    let skipped = |path, reason| Some(Found::skipped(path, reason));
     let bytes = match files::read_regular(&path, limit::SCRIPT) {
         Ok(bytes) => bytes,
         Err(error) => return skipped(path, FindingKind::Unreadable(error.to_string())),
@@ -139,6 +181,7 @@ fn page(path: PathBuf) -> Option<Found> {
     }
     match error {
         Some(error) => skipped(path, FindingKind::Unreadable(error.to_string())),
+        None if runbook.skips_all_sessions() => skipped(path, FindingKind::OnlySkippedSessions),
         None if runbook.resembles_test() => skipped(path, FindingKind::NoTest),
         None => None,
     }

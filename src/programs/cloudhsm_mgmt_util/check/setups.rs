@@ -15,7 +15,8 @@ use crate::transcript::{FindingKind, Runbook};
 /// Returns the canonical paths of the file of `--setup`, and of the files that the tests name with `#! setup-file`. Such
 /// a directive counts even if `--setup` or `--config` overrides it. `values` has the arguments of `--var`.
 pub(super) fn find(found: &[Found], setup_option: Option<&Path>, values: &[String]) -> HashSet<PathBuf> {
-    let named = found.iter().flat_map(|file| named_in(&file.path, values));
+    let tests = found.iter().filter(|file| !file.is_skipped_recording());
+    let named = tests.flat_map(|file| named_in(&file.path, values));
     named.chain(setup_option.map(Path::to_owned)).filter_map(|path| path.canonicalize().ok()).collect()
 }
 
@@ -38,11 +39,14 @@ fn named_in(test: &Path, values: &[String]) -> Vec<PathBuf> {
 /// If no test is left, a check must not pass, so the setup files are invalid instead. An update still succeeds, so that
 /// a shell loop can update the files of `tests/*` one by one. Such a loop protects only the file of `--setup`. A run
 /// without the tests does not see their `#! setup-file` lines, and takes the files that those lines name for scripts.
-pub(super) fn skip(found: &mut [Found], setups: &HashSet<PathBuf>, mode: Mode) {
+pub(super) fn skip(found: &mut Vec<Found>, setups: &HashSet<PathBuf>, mode: Mode) {
+    let is_named_as_setup = |file: &Found| file.path.canonicalize().is_ok_and(|path| setups.contains(&path));
+    // A setup may have a line that looks like a prompt. It is still no recording, and gets no mention in a directory.
+    found.retain(|file| !(file.is_skipped_recording() && is_named_as_setup(file)));
+
     // If a transcript or a page is named as a setup by mistake, it is still a test.
     let is_setup = |file: &Found| {
-        file.path.canonicalize().is_ok_and(|path| setups.contains(&path))
-            && TextFile::peek(&file.path).is_some_and(|text| text.runbook.is_none())
+        is_named_as_setup(file) && TextFile::peek(&file.path).is_some_and(|text| text.runbook.is_none())
     };
     let has_test = found.iter().any(|file| file.verdict.is_none() && !is_setup(file));
     let (verdict, reason) = if has_test || mode != Mode::Check {

@@ -18,8 +18,10 @@ pub(super) enum Verdict {
     Invalid,
     Interrupted,
     NotRun,
-    /// The file is a setup, or a Markdown file that was found in a directory, but is unreadable or not a test.
+    /// The file is a setup, or was found in a directory, but is unreadable or not a test.
     Skipped,
+    /// The file was skipped although it may be meant as a test, and `--fail-skipped` makes that a failure.
+    FailedAsSkipped,
 }
 
 /// What `check` does with a file that differs.
