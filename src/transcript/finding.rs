@@ -163,6 +163,9 @@ pub(crate) enum FindingKind {
     /// The text is the name of an earlier file.
     #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
     AfterStop(String),
+    /// The text is the name of another file.
+    #[error("not run, because {0} has failed under --fail-fast")]
+    AfterFailure(String),
     /// A command has failed for this reason.
     #[error("{0}")]
     Failed(String),

@@ -91,7 +91,8 @@ impl FindingKind {
             | Self::DeletionInLaterFile(_)
             | Self::WarnedAtRun
             | Self::Stopped
-            | Self::AfterStop(_) => Severity::Failure,
+            | Self::AfterStop(_)
+            | Self::AfterFailure(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
             Self::NewlyFails
             | Self::NoPlaceForFailure

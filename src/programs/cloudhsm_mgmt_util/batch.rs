@@ -22,6 +22,9 @@ use crate::console;
 /// How often the main thread looks for a signal.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// How often a worker looks whether its last result has been reported.
+const REPORT_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
 /// The time that the running commands have to finish after a signal.
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
@@ -38,6 +41,14 @@ pub(super) enum Ended<T> {
     Done(T),
     Interrupted,
     NotRun,
+}
+
+/// When a worker begins its next file.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pace {
+    AtOnce,
+    /// Only when the result of its last file has been reported.
+    AfterReport,
 }
 
 /// The state of one worker thread. Through it, the main thread can interrupt the worker and delete its scratch
@@ -57,6 +68,8 @@ pub(super) struct Worker {
 struct Shared {
     /// The number of files that workers have begun.
     begun: AtomicUsize,
+    /// The number of files whose results have been reported.
+    reported: AtomicUsize,
     /// The signal that has cancelled the run, or 0.
     signal: AtomicI32,
     /// Whether all results are reported and the scratch directories are deleted, so that a signal may end the program
@@ -70,6 +83,7 @@ struct Shared {
 pub(super) fn run<T: Send + 'static>(
     count: usize,
     jobs: usize,
+    pace: Pace,
     work: impl Fn(usize, &Worker) -> T + Send + Sync + 'static,
     report: impl FnMut(usize, Ended<T>),
 ) -> io::Result<Option<i32>> {
@@ -86,7 +100,7 @@ pub(super) fn run<T: Send + 'static>(
         let sender = sender.clone();
         thread::Builder::new()
             .stack_size(STACK_SIZE)
-            .spawn(move || worker.run(&shared, count, &*work, &sender))?;
+            .spawn(move || worker.run(&shared, count, pace, &*work, &sender))?;
     }
     drop(sender);
     collect(&shared, &workers, count, &results, report);
@@ -114,6 +128,7 @@ impl Worker {
         &self,
         shared: &Shared,
         count: usize,
+        pace: Pace,
         work: impl Fn(usize, &Self) -> T,
         results: &Sender<(usize, T)>,
     ) {
@@ -126,6 +141,11 @@ impl Worker {
             self.set_scratch(None);
             if self.cancellation.is_raised() || results.send((index, done)).is_err() {
                 return;
+            }
+
+            let is_unreported = || shared.reported.load(Ordering::SeqCst) <= index;
+            while pace == Pace::AfterReport && is_unreported() && !self.cancellation.is_raised() {
+                thread::sleep(REPORT_POLL_INTERVAL);
             }
         }
     }
@@ -179,6 +199,7 @@ fn collect<T>(
         while let Some(done) = waiting.remove(&next) {
             report(next, Ended::Done(done));
             next += 1;
+            shared.reported.store(next, Ordering::SeqCst);
         }
         progress.show(&format!("{} of {count} done", next + waiting.len()));
     }

@@ -11,7 +11,7 @@ use clap::Args;
 use files::{Protection, StdoutRule};
 use hsmd::faults::FaultSpec;
 
-use super::batch::{self, Ended, Worker};
+use super::batch::{self, Ended, Pace, Worker};
 use super::check::{case, verdict};
 use super::hsms::{HsmArguments, Hsms};
 use super::text_file::TextFile;
@@ -95,7 +95,8 @@ impl RecordArguments {
             }
         };
         // A batch of one file on one thread provides the handling of signals, and the scratch directory.
-        let signal = batch::run(1, 1, move |_, worker| self.record(&hsms, &file, worker), store_result);
+        let signal =
+            batch::run(1, 1, Pace::AtOnce, move |_, worker| self.record(&hsms, &file, worker), store_result);
         if let Some(signal) = signal? {
             console::exit_by_signal(signal);
         }

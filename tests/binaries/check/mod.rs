@@ -5,6 +5,7 @@ mod conflicts;
 mod containers;
 mod deletions;
 mod earlier_wording;
+mod fail_fast;
 mod first_run;
 mod forms;
 mod generated;

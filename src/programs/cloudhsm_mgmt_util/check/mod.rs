@@ -21,7 +21,7 @@ use std::time::Instant;
 use clap::Args;
 use files::{AccessLog, Protection, StdoutRule, UnusualSpace};
 
-use super::batch::{self, Ended, Worker};
+use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use super::record::{Recording, reject_passwords};
 use super::text_file::TextFile;
@@ -68,6 +68,10 @@ pub(super) struct CheckArguments {
     /// .transcript, or cannot be read
     #[arg(long)]
     fail_skipped: bool,
+
+    /// Start no further file after one has failed; files that are running finish
+    #[arg(long)]
+    fail_fast: bool,
 
     /// Also write the results to this file, as JUnit XML; - is standard output, and moves all else to standard error
     #[arg(long, value_name = "FILE")]
@@ -165,17 +169,27 @@ impl CheckArguments {
         let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
         let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
-        let stopped_by = OnceLock::new();
+        let stop = Arc::new(OnceLock::new());
+        let fail_fast = self.fail_fast;
+        // A file can still fail when its update is written, and the next file must not have started by then.
+        let pace = if fail_fast && self.update { Pace::AfterReport } else { Pace::AtOnce };
+        let workers_stop = Arc::clone(&stop);
         let work = move |index, worker: &Worker| {
             let (file, later) = found.get(index..)?.split_first()?;
-            Some(self.check_file(&hsms, file, later, worker, &stopped_by))
+            Some(self.check_file(&hsms, file, later, worker, &workers_stop))
         };
         let size_noted = Once::new();
-        let signal = batch::run(count, jobs, work, |index, ended| match (cases.get_mut(index), ended) {
-            (Some(case), Ended::Done(Some(checked))) => *case = checked.publish(print, &size_noted),
-            (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
-            (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
-        });
+        let signal =
+            batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
+                (Some(case), Ended::Done(Some(checked))) => {
+                    *case = checked.publish(print, &size_noted);
+                    if fail_fast {
+                        stop_after_failure(case, &stop);
+                    }
+                }
+                (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
+                (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
+            });
 
         let written = write_junit(&cases);
         print(&case::summary(&cases));
@@ -218,15 +232,15 @@ impl CheckArguments {
     /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
     /// order of the files. `later` has the files that follow this file.
     ///
-    /// If no later file may run after this file, `stopped_by` is set to its name. If `stopped_by` is already set, the
-    /// file is not played.
+    /// If no further file may start after this file, `stop` is set to the reason. If `stop` is already set, the file is
+    /// not played.
     fn check_file(
         &self,
         hsms: &Hsms,
         found: &Found,
         later: &[Found],
         worker: &Worker,
-        stopped_by: &OnceLock<String>,
+        stop: &OnceLock<FindingKind>,
     ) -> Checked {
         let start = Instant::now();
         let case = Case::new(&found.path, Verdict::NotRun);
@@ -235,8 +249,8 @@ impl CheckArguments {
 
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
-        } else if let Some(name) = stopped_by.get() {
-            checked.case.conclude(Verdict::NotRun, vec![FindingKind::AfterStop(name.clone()).into()]);
+        } else if let Some(reason) = stop.get() {
+            checked.case.conclude(Verdict::NotRun, vec![reason.clone().into()]);
         } else {
             let stdout_rule = if self.prints_junit() { StdoutRule::SendToStderr } else { StdoutRule::Allow };
             let protection = Protection::default().with_stdout_rule(stdout_rule);
@@ -255,13 +269,16 @@ impl CheckArguments {
             checked.case.time = start.elapsed();
         }
 
-        // On a cluster that keeps its changes, an invalid file also ends the run, because later files may rely on what
-        // it would have done.
-        if checked.case.has_stopped() || (checked.case.verdict == Verdict::Invalid && hsms.has_safety_stops())
-        {
-            stopped_by.get_or_init(|| checked.case.name.clone());
+        if self.fail_fast {
+            stop_after_failure(&checked.case, stop);
         }
-        if stopped_by.get().is_some() || later.is_empty() {
+        // On a cluster that keeps its changes, a file that fails without running also ends the run, because later files
+        // may rely on what it would have done.
+        let could_not_run = matches!(checked.case.verdict, Verdict::Invalid | Verdict::FailedAsSkipped);
+        if checked.case.has_stopped() || (could_not_run && hsms.has_safety_stops()) {
+            stop.get_or_init(|| FindingKind::AfterStop(checked.case.name.clone()));
+        }
+        if stop.get().is_some() || later.is_empty() {
             checked.case.findings.extend(hsms.take_standing_faults());
         }
         checked
@@ -450,6 +467,13 @@ impl Checked {
         report_lines(&self.reports);
         report_lines(&self.case.messages());
         self.case
+    }
+}
+
+/// Implements `--fail-fast`: if the file has failed, sets the reason why no further file starts.
+fn stop_after_failure(case: &Case, stop: &OnceLock<FindingKind>) {
+    if !case.is_success() {
+        stop.get_or_init(|| FindingKind::AfterFailure(case.name.clone()));
     }
 }
 
