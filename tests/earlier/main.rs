@@ -27,7 +27,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 38] = [
+const RELEASES: [&str; 40] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -79,6 +79,9 @@ const RELEASES: [&str; 38] = [
     // 1.11.0
     "dd75f99",
     "dd75f99-killed",
+    // 1.12.0
+    "65d0aaa",
+    "65d0aaa-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -155,6 +155,11 @@ fn the_manual_of_dd75f99_works() {
 }
 
 #[test]
+fn the_manual_of_65d0aaa_works() {
+    play_changed("65d0aaa");
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
