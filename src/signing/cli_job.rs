@@ -9,6 +9,7 @@ use super::approval::Approver;
 use super::cli_file::{self, Approval, CliFileError, DigestFile, QuorumFile, RegistrationFile};
 use super::private_key::{PrivateKey, PrivateKeyError};
 use super::sign::describe;
+use files::UpdateLock;
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, Token};
 use protocol::user::UserType;
 
@@ -103,6 +104,8 @@ impl CliJob {
                 let role = if user_type == UserType::Cu { "crypto-user" } else { "admin" };
                 let signature = BASE64.encode(&key.sign(&file.checked_data()?)?);
 
+                // Other officers may be signing at this moment. The lock lasts while `out` is read again and replaced.
+                let _lock = UpdateLock::acquire(&out);
                 preserve_signatures(&mut file, &out)?;
 
                 // An approver who signs again replaces the earlier signature.

@@ -12,8 +12,8 @@ use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_
 use super::authdata::{AuthData, AuthDataError};
 use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
-    self, AccessError, OverwriteError, ReadError, Readers, Text, is_same, metadata_to_replace, read,
-    read_regular, read_regular_text, unreadable,
+    self, AccessError, OverwriteError, ReadError, Readers, Text, UpdateLock, is_same, metadata_to_replace,
+    read, read_regular, read_regular_text, unreadable,
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
@@ -107,6 +107,8 @@ impl SigningJob {
 
     /// Signs the result of [`read`](Self::read). Returns a report with one line for each file written.
     ///
+    /// If other officers are signing into the same directory, this function waits up to five seconds for its turn.
+    ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
@@ -114,6 +116,8 @@ impl SigningJob {
         match to_sign {
             SigningInput::Tokens(bytes, _) | SigningInput::Registration(bytes) => {
                 let signature = key.sign(bytes)?;
+                // Other officers may be signing at this moment. The lock lasts while their files are read and replaced.
+                let _lock = self.shared_file(to_sign).map(|path| UpdateLock::acquire(&path));
                 if self.may_share_signature_file(to_sign) {
                     self.keep_other_signature(&signature)?;
                 }
@@ -151,6 +155,14 @@ impl SigningJob {
         authdata.public_key = key.public_pem()?;
         authdata.write(path).map_err(|error| SignError::Unwritable(path.clone(), error))?;
         Ok(format!("Signed {} digests, in {path}\n", authdata.data.len()))
+    }
+
+    /// Returns the file that other officers may write, too: the approval file, or else a shared signature file.
+    fn shared_file(&self, to_sign: &SigningInput) -> Option<String> {
+        match &self.approval {
+            Some((path, _)) => Some(path.clone()),
+            None => self.may_share_signature_file(to_sign).then(|| self.signature_file()),
+        }
     }
 
     /// Returns whether another officer may have used the same signature file. A default path belongs to one officer if
@@ -223,10 +235,12 @@ impl SigningJob {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
         let invalid = |error| SignError::Approvals(path.clone(), error);
+        // This test comes first, because another officer may create the file just after a read has not found it.
+        let is_new = !files::exists(path);
         let text = match read_regular_text(path, MAX_FILE) {
             Ok(text) => text,
             // A stream, such as `/dev/stdout`, has no earlier approvals, and is treated like a new file.
-            Err(error) if matches!(error, AccessError::NotAFile) || !files::exists(path) => {
+            Err(error) if matches!(error, AccessError::NotAFile) || is_new => {
                 let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
                 return Ok(Some((path, file.to_text())));
             }

@@ -23,6 +23,7 @@ mod standard_stream;
 mod store;
 mod stream;
 mod text;
+mod update_lock;
 mod warning;
 
 use std::fs::{self, File};
@@ -50,6 +51,7 @@ pub use standard_stream::{StdoutRule, write_blocking};
 pub use store::{check_not_store, is_store};
 pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
+pub use update_lock::UpdateLock;
 pub use warning::{
     line_break_note, password_notes, report_warnings_with, warn, warn_of_line_break, whitespace_notes,
 };

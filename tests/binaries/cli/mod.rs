@@ -14,6 +14,7 @@ mod published;
 mod replicate;
 mod scripts;
 mod signature_files;
+mod simultaneous_signers;
 mod tips;
 mod users;
 mod wrap_path;

@@ -8,7 +8,7 @@ use super::Fixture;
 use super::approvals::officers;
 
 /// Returns a fixture with the tokens `one` and `two` of `cloudhsm-cli`, and the console's token `old`.
-fn tokens() -> Fixture {
+pub(super) fn tokens() -> Fixture {
     let (fixture, mut session) = officers();
     session.expect_ok("quorum token-sign generate --service user --token one");
     session.expect_ok("quorum token-sign generate --service quorum --token two");
