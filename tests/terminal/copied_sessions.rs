@@ -117,6 +117,14 @@ fn the_screen_of_every_step_passes() {
 }
 
 #[test]
+fn a_screen_with_the_warning_of_two_secrets_passes() {
+    let step = "#! server 1 lacks key 6\n#! server 1 lacks CU alice\ncreateUser CU alice password1\n(y/n)?|y\n(R/I/A):|I";
+    let (screen, _) = session(&[step]);
+    assert!(screen.contains("changePswd CU alice -hpswd"), "{screen}");
+    assert_passes(&[step]);
+}
+
+#[test]
 fn only_the_hints_of_this_run_pass_and_only_a_shown_login_is_repeated() {
     let (screen, check) = session(&[STEPS[4], STEPS[6], STEPS[8]]);
     let line_with = |text| screen.lines().find(|line| line.contains(text)).unwrap();

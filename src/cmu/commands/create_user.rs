@@ -3,7 +3,7 @@
 use crate::cmu::arguments::rules::{check_name, check_password, check_type};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::credentials::{self, Credentials};
-use crate::cmu::fan_out::change::{AlreadyDone, Change};
+use crate::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
 use crate::cmu::second_factor::AuthFile;
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
@@ -59,13 +59,17 @@ impl Action for CreateUser {
         let change = Change {
             heading: Some(format!("Creating User {name}({type_word})")),
             context: |_, server| format!("creating user on {server} failed"),
-            // A server that already has the user needs no repair.
+            // Repeating the command would not help a server that already has the user.
             already_done: Some(AlreadyDone {
                 by_other_command: Refusal::UserExists,
                 by_same_command: match second_factor {
                     None => Refusal::CreatedAlready,
                     Some(_) => Refusal::CreatedWithSecondFactor,
                 },
+            }),
+            new_user: Some(NewUser {
+                shown: format!("{name}({type_word})"),
+                change_password_line: format!("changePswd {type_word} {name} -hpswd{second_factor_suffix}"),
             }),
             ..Change::new(COMMAND.name, repeat_line, verify_command)
         };

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change};
+pub(in crate::cmu) use super::change_wording::{AlreadyDone, Change, NewUser};
 use super::members::warn_of_new_members;
 use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
@@ -279,6 +279,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
             return Err(Stop::Unchanged);
         }
 
+        if let Some(warning) = self.change.password_warning(outcome) {
+            self.session.console.warn(&warning);
+        }
         // HSMs pass changes to keys on to the rest of their cluster. Any other change has missed the HSMs that have
         // joined the cluster since the session began.
         if !self.change.is_replicated {

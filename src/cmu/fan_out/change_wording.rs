@@ -2,9 +2,10 @@
 //! *repair* a server that has missed the change. The module `change` runs the command.
 
 use super::share::CheckedShare;
+use crate::cmu::compare::format_servers;
 use crate::cmu::failure::{FailureContext, default_context};
 use crate::cmu::prompt::{self, RETRY_IGNORE_ABORT};
-use client::cluster::{Choice, ServerError};
+use client::cluster::{ChangeOutcome, Choice, ServerError};
 use protocol::Refusal;
 
 /// The description of a change, for its messages.
@@ -26,6 +27,8 @@ pub(in crate::cmu) struct Change {
     pub(in crate::cmu) is_own_password: bool,
     /// The errors with which a server says that it already has the change, and so needs no repair.
     pub(in crate::cmu) already_done: Option<AlreadyDone>,
+    /// The user whom `createUser` creates. Some servers may already have that user, with another password.
+    pub(in crate::cmu) new_user: Option<NewUser>,
     /// Whether the HSMs pass the change on to members that the console does not reach, as they do for keys.
     pub(in crate::cmu) is_replicated: bool,
     /// The users of `shareKey`, whose IDs must be checked on each server before it commits.
@@ -49,6 +52,14 @@ impl AlreadyDone {
     }
 }
 
+/// The words for the warning that a new user's password may differ between servers.
+pub(in crate::cmu) struct NewUser {
+    /// The user, as in `alice(CU)`.
+    pub(in crate::cmu) shown: String,
+    /// The command line that gives the user one password on all servers.
+    pub(in crate::cmu) change_password_line: String,
+}
+
 impl Change {
     /// Creates a description with the wording that most commands use. `verify_command` is the command that shows
     /// whether a server has the change.
@@ -62,6 +73,7 @@ impl Change {
             verification: Some(format!("Use {verify_command} to see what is there.\n")),
             is_own_password: false,
             already_done: None,
+            new_user: None,
             is_replicated: false,
             share: None,
         }
@@ -89,6 +101,26 @@ impl Change {
     pub(super) fn is_already_done(&self, failure: &ServerError) -> bool {
         let ServerError::Refused(refusal) = failure else { return false };
         self.already_done.is_some_and(|already| already.includes(*refusal))
+    }
+
+    /// Returns a warning if some servers may have created a user whom other servers already had. No warning is due for a
+    /// server that has recognized a repeated command, because that server has compared the passwords.
+    pub(super) fn password_warning(&self, outcome: &ChangeOutcome) -> Option<String> {
+        let NewUser { shown, change_password_line } = self.new_user.as_ref()?;
+        let user_exists = ServerError::Refused(Refusal::UserExists);
+        let refusals = outcome.missing.iter().filter(|(_, failure)| *failure == user_exists);
+        let mut servers: Vec<usize> = refusals.map(|(number, _)| *number).collect();
+        servers.sort_unstable();
+        if servers.is_empty() || (outcome.done.is_empty() && outcome.unknown.is_empty()) {
+            return None;
+        }
+
+        // An expect script would take the word "password" for a prompt.
+        Some(format!(
+            "{shown} already existed on {}, so the secret may differ between the servers.\n\
+             To set the same secret on all servers: {change_password_line}",
+            format_servers(&servers)
+        ))
     }
 
     /// Like [`is_already_done`](Self::is_already_done), but only if the same command has made the change.

@@ -5,6 +5,7 @@ mod compared_state;
 mod copy_warnings;
 mod drills;
 mod ended_logins;
+mod existing_user;
 mod handle_collision;
 mod kill;
 mod mixed_logins;
