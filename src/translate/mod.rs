@@ -51,6 +51,7 @@ mod keys;
 mod line;
 mod output;
 pub mod proof;
+mod shebang;
 mod source;
 mod state;
 mod status;
@@ -209,11 +210,12 @@ impl Translation {
     }
 
     /// Returns the assumptions that the user should verify, in the form of [`Self::unresolved`].
-    pub(crate) fn warnings(&self) -> Vec<(usize, usize, &str)> {
-        let mut found = Vec::new();
+    pub(crate) fn warnings(&self) -> Vec<(usize, usize, String)> {
+        let about_first_lines = shebang::warnings(&self.sources).into_iter();
+        let mut found: Vec<_> = about_first_lines.map(|(script, warning)| (script, 1, warning)).collect();
         for (script, _, session) in self.all_sessions() {
             for step in &session.steps {
-                found.extend(step.warnings.iter().map(|warning| (script, step.number, warning.as_str())));
+                found.extend(step.warnings.iter().map(|warning| (script, step.number, warning.clone())));
             }
         }
         found

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::line::{GUARD, IN_DOUBLE_QUOTES, IN_HERE_DOCUMENT, QUOTE, escaped};
+use super::shebang::Shebang;
 use super::source::{Session, Shell, Source, ToolCall, may_hold_password};
 use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
@@ -17,6 +18,8 @@ const STOP: &str =
     "echo 'This translation is incomplete: resolve each TODO, then delete this line.' >&2; exit 4\n";
 
 const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
+
+const SET_ERREXIT: &str = "set -e\n";
 
 /// The lines that remember the failure of the command above them. Appending `|| cli_failure=$?` to that command would
 /// be shorter, but would keep `sh -e` from stopping there.
@@ -29,15 +32,25 @@ struct FailureStyle {
     on_failure: &'static str,
     /// The lines below each call.
     below: &'static str,
+    /// The line below the last call, which passes on the remembered failure.
+    ending: &'static str,
 }
 
 /// The style for a single file, whose sessions all run, even under `sh -e`.
-const ON_CALL: FailureStyle =
-    FailureStyle { variable: "cli_status", on_failure: " || cli_status=$?", below: "" };
+const ON_CALL: FailureStyle = FailureStyle {
+    variable: "cli_status",
+    on_failure: " || cli_status=$?",
+    below: "",
+    ending: "exit \"$cli_status\"\n",
+};
 
 /// The style for a procedure of several files, which `sh -e` stops after the first session that fails.
-const BELOW_CALL: FailureStyle =
-    FailureStyle { variable: "cli_failure", on_failure: "", below: REMEMBER_FAILURE };
+const BELOW_CALL: FailureStyle = FailureStyle {
+    variable: "cli_failure",
+    on_failure: "",
+    below: REMEMBER_FAILURE,
+    ending: EXIT_AFTER_FAILURE,
+};
 
 /// The line that passes on a remembered failure. It does not exit after a success, because the user may append steps to
 /// the script, or source it.
@@ -78,7 +91,23 @@ impl Translation {
                 text = rest.to_owned();
             }
             let is_followed = remembers_failure || index + 1 < self.sources.len();
-            body += &if has_exit && is_followed { in_subshell(&text) } else { text };
+            // A later script's shebang is only a comment, so a command has to turn on its `-e`.
+            let needs_errexit = index > 0 && Shebang::of(source).has_errexit();
+            if needs_errexit {
+                text.insert_str(0, SET_ERREXIT);
+            }
+
+            if has_exit && is_followed {
+                body += &in_subshell(&text);
+            } else if needs_errexit {
+                body += &in_subshell(&text);
+                // A script's own `set -e` also stops the scripts that follow, whatever the script's shebang is.
+                if source.shell.as_ref().is_some_and(|shell| shell.sets_errexit) {
+                    body += SET_ERREXIT;
+                }
+            } else {
+                body += &text;
+            }
             if remembers_failure && !has_exit {
                 body += REMEMBER_FAILURE;
             }
@@ -87,6 +116,9 @@ impl Translation {
             body = format!("cli_failure=0\n{body}{EXIT_AFTER_FAILURE}");
         }
 
+        if let Some(bash) = Shebang::for_later_bash(&self.sources) {
+            shebang = bash.line();
+        }
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
         format!("{shebang}\n{stop}{}{body}", self.prelude(&body))
     }
@@ -119,7 +151,7 @@ impl Variable {
     }
 }
 
-/// Wraps a script so that its `exit` ends only that script. If the script fails, no later script runs.
+/// Wraps a script so that its `exit` and its options affect only that script. If it fails, no later script runs.
 fn in_subshell(script: &str) -> String {
     // The shorter `( … ) || exit` would turn off a `set -e` inside the parentheses.
     format!("(\n{script})\ncli_status=$?\n[ \"$cli_status\" -eq 0 ] || exit \"$cli_status\"\n")
@@ -143,7 +175,7 @@ fn standalone(source: &Source, sessions: &[Translated], style: &FailureStyle) ->
     });
     let mut text: String = todos.chain(calls).collect();
     if has_several_calls {
-        text = format!("{variable}=0\n{text}exit \"${variable}\"\n", variable = style.variable);
+        text = format!("{}=0\n{text}{}", style.variable, style.ending);
     }
     Rendered { text, has_exit: has_several_calls }
 }

@@ -46,6 +46,8 @@ pub(super) struct Shell {
     pub(super) has_branches: bool,
     /// Whether the script contains the shell's command `exit`.
     pub(super) has_exit: bool,
+    /// Whether the script turns on `-e` with `set`, and does not turn it off further down.
+    pub(super) sets_errexit: bool,
     /// The byte ranges of comments that may contain a password.
     pub(super) redacted_comments: Vec<Range<usize>>,
 }
@@ -123,6 +125,9 @@ pub(super) enum Position {
     Last,
 }
 
+/// The shells that the first line of a shell script may name.
+pub(super) const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+
 /// The limit on the lines that a script sends to the old tools, and on the commands of a shell script. The translation
 /// compares each command with all earlier ones, so a longer script would take too long.
 const MAX_COMMANDS: usize = 10_000;
@@ -171,7 +176,7 @@ impl Source {
         if let Some((number, _)) = numbered(&text).find(|(_, line)| line.contains([MARKS[0], MARKS[1], '\0']))
         {
             source.flag(number, "a control or private-use character");
-        } else if has_interpreter(&["sh", "bash", "dash", "ksh", "zsh"]) {
+        } else if has_interpreter(&SHELLS) {
             shell::read(&text, position, &mut source);
         } else if has_interpreter(&["expect"]) || has_code_line(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);

@@ -5,6 +5,7 @@ mod generated;
 mod marked;
 mod proof;
 mod rule;
+mod shebangs;
 mod status;
 mod targets;
 

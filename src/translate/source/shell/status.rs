@@ -39,6 +39,21 @@ impl<'t> ShellScript<'t> {
         found
     }
 
+    /// Returns whether the last `set` that concerns the option `-e` turns it on, as `set -eu` and `set -o errexit` do.
+    pub(super) fn sets_errexit(&self) -> bool {
+        let mut is_on = false;
+        for command in self.named("set") {
+            let arguments: Vec<&str> = words(command).into_iter().map(|word| self.text(word)).collect();
+            for (at, word) in arguments.iter().enumerate().filter(|(_, word)| word.starts_with(['-', '+'])) {
+                let has_long_name = word.ends_with('o') && arguments.get(at + 1) == Some(&"errexit");
+                if word.contains('e') || has_long_name {
+                    is_on = word.starts_with('-');
+                }
+            }
+        }
+        is_on
+    }
+
     /// Returns whether a command or a test only passes the status on, prints it, or compares it with 0.
     fn is_harmless_use(&self, consumer: Node<'t>) -> bool {
         let parts = if consumer.kind() == "command" { words(consumer) } else { children(consumer) };
