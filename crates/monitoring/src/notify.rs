@@ -13,6 +13,9 @@ use tokio::time::sleep;
 
 use hsmd::serving::probe::{Probe, sample_all};
 
+/// The pause between two probes while an HSM does not respond.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
 /// Reports that all HSMs are listening. `hsms` is their number.
 pub fn ready(hsms: usize) {
     notify(&[Ready, Status(&format!("HSMs listening: {hsms}"))]);
@@ -34,15 +37,26 @@ pub fn stopping() {
 /// the watchdog is not fed, and systemd restarts the whole process.
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
+    // Notify twice in each period, as systemd recommends, so that a notification may be late.
+    let interval = half(limit);
     loop {
-        if sample_all(&running()).await.iter().all(|sample| sample.status.is_some()) {
-            notify(&[Watchdog]);
-        } else {
+        if !all_respond(&running()).await {
             tracing::warn!("an HSM does not answer: the service manager's watchdog is not fed");
+            // More than half of the period is over, so a probe after another whole interval would come too late.
+            loop {
+                sleep(interval.min(RETRY_INTERVAL)).await;
+                if all_respond(&running()).await {
+                    break;
+                }
+            }
         }
-        // Notify twice in each period, as systemd recommends, so that one notification may be late.
-        sleep(half(limit)).await;
+        notify(&[Watchdog]);
+        sleep(interval).await;
     }
+}
+
+async fn all_respond(hsms: &[Probe]) -> bool {
+    sample_all(hsms).await.iter().all(|sample| sample.status.is_some())
 }
 
 fn half(limit: Duration) -> Duration {

@@ -1,12 +1,14 @@
 //! The notifications that `hsmd` sends to a service manager.
 
+use std::fs;
 use std::net::TcpStream;
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 use testutils::cluster::Cluster;
+use testutils::environment::clean_command;
 use testutils::process::{Process, hsmd, run, utf8};
 
 /// The socket that systemd provides to a service of `Type=notify`.
@@ -48,6 +50,35 @@ fn the_watchdog_is_fed_if_it_is_enabled() {
     daemon.end().with_code(0);
 }
 
+#[test]
+fn the_watchdog_is_fed_soon_after_a_slow_sync() {
+    const INTERVAL: Duration = Duration::from_secs(8);
+    let cluster = Cluster::activated(1);
+    let [shim, stalled] = ["disk.so", "stalled"].map(|name| cluster.path(name));
+    let source = "tests/binaries/daemon/slow_disk.c";
+    run(clean_command("cc").args(["-shared", "-fPIC", "-Wall", "-Werror", source, "-o", utf8(&shim)]), "")
+        .with_code(0);
+
+    let manager = ServiceManager::new();
+    let mut daemon = manager.daemon(&cluster);
+    daemon.env("WATCHDOG_USEC", (INTERVAL * 2).as_micros().to_string());
+    let daemon = Process::start(daemon.envs([("LD_PRELOAD", &shim), ("STALLED", &stalled)]));
+    daemon.wait_until_ready();
+    let mut console = cluster.logged_in();
+
+    fs::write(&stalled, "").unwrap();
+    console.send("createUser CU alice crypto12\ny\n");
+    daemon.wait_for_log("watchdog is not fed");
+    while !manager.is_drained() {}
+    manager.socket.set_nonblocking(false).unwrap();
+
+    fs::remove_file(&stalled).unwrap();
+    let recovery = Instant::now();
+    assert_eq!(manager.next(), "WATCHDOG=1\n");
+    // The interval and the probe's two seconds have passed, so this much is left of the watchdog's period.
+    assert!(recovery.elapsed() < Duration::from_secs(6), "{:?}", recovery.elapsed());
+}
+
 /// Uses an abstract socket, as containers and user sessions do.
 #[test]
 fn the_service_feeds_its_watchdog_too() {
@@ -84,7 +115,7 @@ fn a_daemon_that_cannot_run_is_never_ready() {
 fn a_missing_manager_does_not_stop_the_daemon() {
     let cluster = Cluster::new(1);
     let manager = ServiceManager::new();
-    std::fs::remove_file(manager.home.path().join("notify")).unwrap();
+    fs::remove_file(manager.home.path().join("notify")).unwrap();
     let daemon = manager.start(&cluster, None);
     daemon.wait_until_ready();
     assert!(daemon.log().contains("cannot notify the service manager"), "{}", daemon.log());
