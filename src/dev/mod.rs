@@ -9,6 +9,7 @@
 
 mod cluster_type;
 mod error;
+mod mark;
 mod pairing;
 mod sharing;
 mod throwaway;
@@ -40,6 +41,7 @@ use hsmd::serving::run::RunningHsm;
 use hsmd::storage::directory::{CONFIG, hsm_directories};
 use hsmd::storage::private_files::Durability;
 use hsmd::storage::settings::HashCost;
+use mark::TemporaryMark;
 use pairing::{Pair, pair};
 use protocol::ClusterType;
 use protocol::message::PORT;
@@ -57,6 +59,8 @@ pub struct DevCluster {
     /// The directory of the HSM that is server 0.
     first_hsm: Option<PathBuf>,
     role: Role,
+    /// Tells other programs that the cluster ends with this one. Only a throw-away cluster has a mark.
+    _mark: Option<TemporaryMark>,
 }
 
 /// The role of this program in a shared development cluster.
@@ -203,7 +207,14 @@ impl DevCluster {
         let enabled = pairs.iter().filter_map(|pair| all.get(pair.position));
         let injectors = enabled.chain(all.iter().skip(hsms.len())).cloned().collect();
         let first_hsm = pairs.first().map(|pair| pair.directory.to_owned());
-        Ok(Some(Self { config, dials, cluster_type, first_hsm, role: Role::Client(registration, injectors) }))
+        Ok(Some(Self {
+            config,
+            dials,
+            cluster_type,
+            first_hsm,
+            role: Role::Client(registration, injectors),
+            _mark: None,
+        }))
     }
 
     /// Returns whether another program runs the HSMs.
@@ -328,7 +339,7 @@ impl DevCluster {
             .find_map(RunningHsm::engine)
             .map(|hsm| hsm.cluster_type())
             .unwrap_or_default();
-        Ok(Self { config, dials, cluster_type, first_hsm, role: Role::Host(started, None) })
+        Ok(Self { config, dials, cluster_type, first_hsm, role: Role::Host(started, None), _mark: None })
     }
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use tempfile::TempDir;
 
+use super::mark::{TemporaryMark, is_temporary};
 use super::{DevCluster, DevError, NET, Role, TypeArguments, init_if_absent, new_cluster, sharing, socket};
 use hsm::Hsm;
 use hsmd::engine::Violations;
@@ -21,7 +22,7 @@ use protocol::device::Member;
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
 const CLONE_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 2, 0);
 
-/// The start of the name of each temporary directory.
+/// The start of the name of each temporary directory. Programs up to version 1.12.0 recognize such a directory by it.
 const PREFIX: &str = "cloudhsm-dev-";
 
 /// Creates a directory for a throw-away cluster.
@@ -29,11 +30,9 @@ pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
     tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
 }
 
-/// Returns the [`temporary_directory`] that holds a cluster's directory, if any. The name alone proves nothing, because
-/// a user may keep a lasting cluster in `cloudhsm-dev-env/c`. So the cluster must also have published its sockets.
+/// If a cluster is temporary, returns the directory that holds the cluster's own directory.
 pub(crate) fn temporary_parent(directory: &Path) -> Option<&Path> {
-    let parent = directory.parent()?;
-    (has_temporary_name(parent) && temporary_sockets(directory).is_some()).then_some(parent)
+    directory.parent().filter(|_| is_temporary(directory))
 }
 
 /// Returns the sockets on which the HSMs of a temporary cluster listen, such as the cluster of `hsmd exec`. `directory`
@@ -45,14 +44,8 @@ pub(crate) fn temporary_sockets(directory: &Path) -> Option<Vec<SocketAddr>> {
     let directory = directory.canonicalize().ok()?;
     let is_hsm_directory = directory.join(SETTINGS).exists();
     let cluster = if is_hsm_directory { directory.parent()? } else { &directory };
-    // A clone's directory is inside that of the cluster it was cloned from, so look further up than the parent.
-    let is_temporary = cluster.ancestors().skip(1).any(has_temporary_name);
     let sockets = sharing::read_sockets(cluster);
-    if is_temporary && !sockets.is_empty() { Some(sockets) } else { None }
-}
-
-fn has_temporary_name(directory: &Path) -> bool {
-    directory.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
+    if is_temporary(cluster) && !sockets.is_empty() { Some(sockets) } else { None }
 }
 
 impl DevCluster {
@@ -64,7 +57,7 @@ impl DevCluster {
         directory: &Path,
     ) -> Result<Self, DevError> {
         init_if_absent(directory, nodes, net.unwrap_or(NET), kind.chosen()?, Durability::Temporary)?;
-        Self::run(directory, nodes, net, &[], Durability::Temporary)
+        Self::run_marked(directory, nodes, net)
     }
 
     /// Starts a clone: a new throw-away cluster whose HSMs are restored from `backup`.
@@ -76,7 +69,14 @@ impl DevCluster {
     ) -> Result<Self, DevError> {
         let new = new_cluster(nodes, net.unwrap_or(CLONE_NET), Durability::Temporary);
         clone_temporarily(directory, &new, backup)?;
-        Self::run(directory, Some(nodes), net, &[], Durability::Temporary)
+        Self::run_marked(directory, Some(nodes), net)
+    }
+
+    /// Marks the new cluster in a directory as temporary, and runs its HSMs.
+    fn run_marked(directory: &Path, nodes: Option<u32>, net: Option<Ipv4Addr>) -> Result<Self, DevError> {
+        let mark = TemporaryMark::create(directory).map_err(DevError::Temporary)?;
+        let dev = Self::run(directory, nodes, net, &[], Durability::Temporary)?;
+        Ok(Self { _mark: Some(mark), ..dev })
     }
 
     /// Returns the `net` for a clone, which is the address of this cluster's last HSM. Returns `None` if this cluster

@@ -12,3 +12,4 @@ mod next_directive;
 mod setup_sessions;
 mod sign_directive;
 mod stand_in;
+mod temporary_mark;
