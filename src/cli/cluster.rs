@@ -55,7 +55,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
     let unactivated =
         users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = unactivated.map(|user| user.name.clone()) else {
-        if session.is_under_exec {
+        if session.is_activated_by_exec {
             session.console.hint(NO_SETUP_HINT);
         }
         let responded: Vec<_> = users.iter().map(|(number, _)| *number).collect();

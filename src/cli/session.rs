@@ -36,8 +36,8 @@ pub struct Session<'a> {
     pub coverage: Coverage,
     /// Whether a `login` without `--password` takes the password from `CLOUDHSM_PIN`, if that names the same user.
     pub(crate) takes_pin: bool,
-    /// Whether the HSMs are the test cluster of `hsmd exec`.
-    pub(crate) is_under_exec: bool,
+    /// Whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
+    pub(crate) is_activated_by_exec: bool,
     /// The names and values of login variables, such as `CLOUDHSM_PIN`, that override those of the environment. If
     /// there are any, each line first logs in from the variables, as a command on the program's command line does.
     pub(crate) variables: Vec<(String, protocol::Secret)>,
@@ -107,7 +107,7 @@ impl<'a> Session<'a> {
             interrupt,
             coverage: Coverage::All,
             takes_pin: false,
-            is_under_exec: false,
+            is_activated_by_exec: false,
             variables: Vec::new(),
             clusters_with_port_2223: Vec::new(),
             result: CommandResult::default(),

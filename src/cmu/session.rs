@@ -93,8 +93,8 @@ pub struct Session<'a> {
     /// Whether `--on-refusal ignore` applies, although `on_refusal` is `Ask`. `check` lets a session ask despite that
     /// option, because an answer that the transcript shows takes precedence.
     pub(crate) asks_despite_ignore: bool,
-    /// Whether the HSMs are the test cluster of `hsmd exec`.
-    pub(crate) is_under_exec: bool,
+    /// Whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
+    pub(crate) is_activated_by_exec: bool,
     /// The position of the next password in each file descriptor that `-fd` has named.
     pub(crate) descriptors: PasswordDescriptors,
     /// Holds back a script's changes after a failed `server` command.
@@ -155,7 +155,7 @@ impl<'a> Session<'a> {
             caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
             asks_despite_ignore: false,
-            is_under_exec: false,
+            is_activated_by_exec: false,
             descriptors: PasswordDescriptors::default(),
             selection: SelectionGuard::default(),
             carry_over: CarryOver::default(),

@@ -16,7 +16,7 @@ mod tilde;
 mod trust;
 mod user_copy;
 
-pub(crate) use activation::NO_SETUP_HINT;
+pub(crate) use activation::{ACTIVATED_BY_SETUP, NO_SETUP_HINT};
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;

@@ -8,12 +8,14 @@
 //! The variants `Console`, `Keys` and `Cli` stand for the three tools, in the order above. The trait [`Console`], in
 //! contrast, is the input and output of any tool.
 
+use std::env;
 use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
 use client::cluster::authenticated_users;
 use client::interrupt::Interrupt;
+use hsmd::faults::CLUSTER_VARIABLE;
 use tokio::runtime::Builder;
 
 use super::cloudhsm_mgmt_util::startup_failure;
@@ -21,6 +23,7 @@ use super::error::ProgramError;
 use crate::cmu::AfterFailedSelection;
 use crate::command::CompletionData;
 use crate::command_log::CommandLog;
+use crate::common::ACTIVATED_BY_SETUP;
 use crate::console::{self, CarryOver, Console, ScriptDirectory, Verbosity};
 use crate::shell::{Tool, code};
 use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
@@ -114,7 +117,7 @@ impl Program<'_> {
 }
 
 /// Gives a session what only a program has: the command log, completion, quiet or JSON output, the policy for a
-/// failed `server` command, and whether it runs under `hsmd exec`.
+/// failed `server` command, and whether `hsmd exec` has activated its cluster.
 fn prepare(
     session: &mut ToolSession<'_>,
     testbed: &Testbed,
@@ -128,7 +131,7 @@ fn prepare(
         ToolSession::Console(session) => {
             session.log = log(Tool::Console)?;
             session.verbosity = verbosity;
-            session.is_under_exec = testbed.is_temporary();
+            session.is_activated_by_exec = is_activated_by_exec(testbed);
             session.selection.policy = after_failed_selection(session.console, testbed);
 
             // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
@@ -152,9 +155,15 @@ fn prepare(
             session.log = log(Tool::Keys)?;
             session.verbosity = verbosity;
         }
-        ToolSession::Cli(session) => session.is_under_exec = testbed.is_temporary(),
+        ToolSession::Cli(session) => session.is_activated_by_exec = is_activated_by_exec(testbed),
     }
     Ok(())
+}
+
+/// Returns whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
+fn is_activated_by_exec(testbed: &Testbed) -> bool {
+    let Some(directory) = env::var_os(CLUSTER_VARIABLE) else { return false };
+    testbed.is_temporary() && Path::new(&directory).join(ACTIVATED_BY_SETUP).exists()
 }
 
 /// Decides what happens to a change after a failed `server` command.

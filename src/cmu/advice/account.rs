@@ -46,7 +46,7 @@ pub(super) fn for_missing_user(
     if let Some(preco) = preco_if_unactivated(&users) {
         return activation_advice(session, lacking, &preco);
     }
-    if user_type == UserType::PreCo && session.is_under_exec {
+    if user_type == UserType::PreCo && session.is_activated_by_exec {
         session.console.hint(NO_SETUP_HINT);
     }
 

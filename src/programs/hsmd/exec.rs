@@ -11,6 +11,7 @@ use std::{env, fs, io};
 use rustix::io::Errno;
 
 use super::error::HsmdError;
+use crate::common::ACTIVATED_BY_SETUP;
 use crate::console::report;
 use crate::dev::TypeArguments;
 use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
@@ -85,6 +86,9 @@ pub(super) fn exec(
     // The last variable is `CLOUDHSM_CLUSTER_DIR`.
     let environment @ [.., (_, cluster_directory)] = &testbed.environment()?;
     let client_report = ClientReport::create(cluster_directory)?;
+    if setup.is_some() && testbed.is_activated() {
+        fs::write(cluster_directory.join(ACTIVATED_BY_SETUP), "")?;
+    }
     child.args(arguments).envs(environment.clone());
     match setup {
         Some(_) => child.env("CLOUDHSM_ROLE", "crypto-user"),

@@ -154,6 +154,11 @@ fn an_activation_script_is_told_of_no_setup() {
         let log = activate(&["exec"]).with_code(1).stderr;
         assert_eq!(log.matches("pass --no-setup to hsmd exec").count(), 1, "{tool}: {log}");
         activate(&["exec", "--no-setup"]).with_code(0);
+
+        let twice = format!(r#"for _ in 1 2; do printf %s "$1" | {line}; done"#);
+        let mut without_setup = hsmd(&["exec", "--no-setup", "--", "sh", "-c", &twice]);
+        let log = run(without_setup.arg(program_path(tool)).arg(activation), "").with_code(1).stderr;
+        assert!(!log.contains("--no-setup"), "{tool}: {log}");
     }
 
     let log = run(&mut console(&["--dev", "1"]), &activation.repeat(2)).with_code(1).stderr;
