@@ -172,6 +172,13 @@ pub trait Console {
         false
     }
 
+    /// Returns whether the last command line has come from a script file or a `-c` option. Another part of the same
+    /// script may still [come from standard input](Self::reads_standard_input).
+    #[doc(hidden)]
+    fn is_in_named_source(&self) -> bool {
+        false
+    }
+
     // Output and reports
 
     /// Writes text to the session's output. The text need not end with a newline.

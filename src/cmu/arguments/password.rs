@@ -51,10 +51,20 @@ pub(in crate::cmu) enum PasswordError {
     File { path: String, reason: AccessError },
     #[error("standard input carries the commands; use -hpswd to read its next line")]
     StandardInput,
+    #[error("standard input carries the commands; use -env NAME instead")]
+    StandardInputOfOtherSource,
     #[error("the input has ended")]
     Ended,
     #[error("interrupted")]
     Interrupted,
+}
+
+impl PasswordError {
+    /// Returns the error for reading a password from standard input, while that carries commands. `-hpswd` reads the
+    /// line below its own command, so it is no remedy for a command from `-c` or a file beside `-f -`.
+    fn of_standard_input(console: &dyn Console) -> Self {
+        if console.is_in_named_source() { Self::StandardInputOfOtherSource } else { Self::StandardInput }
+    }
 }
 
 impl Password {
@@ -150,14 +160,14 @@ impl Password {
             // The console buffers standard input, so reading a password there would take an unpredictable line of the
             // script.
             Self::File(path) if session.console.reads_standard_input() && is_standard_input(&path) => {
-                Err(PasswordError::StandardInput.into())
+                Err(PasswordError::of_standard_input(session.console).into())
             }
             Self::File(path) => {
                 let (first_line, _) = read_password_line(session, path, 0)?;
                 Ok(first_line)
             }
             Self::Fd(STANDARD_INPUT_FD) if session.console.reads_standard_input() => {
-                Err(PasswordError::StandardInput.into())
+                Err(PasswordError::of_standard_input(session.console).into())
             }
             Self::Fd(number) => {
                 session.descriptors.was_read_by_command = true;

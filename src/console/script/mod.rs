@@ -474,6 +474,10 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         self.origin == Some(Origin::StandardInput) || self.has_stdin_source
     }
 
+    fn is_in_named_source(&self) -> bool {
+        matches!(self.origin, Some(Origin::Named(_)))
+    }
+
     fn is_lost(&self) -> bool {
         self.lost
     }

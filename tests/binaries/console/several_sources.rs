@@ -175,8 +175,15 @@ fn nothing_else_reads_the_standard_input_of_a_dash() {
     let login = "--command=loginHSM PRECO admin -fd 0";
     for sources in [[login, "--file=-"], ["--file=-", login]] {
         let log = run(console(&["--dev=1"]).args(sources), "listUsers\n").with_code(1).stderr;
-        assert!(log.contains("standard input carries the commands"), "{log}");
+        assert!(log.contains("standard input carries the commands; use -env NAME instead"), "{log}");
+        let advised = sources.map(|source| source.replace("-fd 0", "-env PIN"));
+        run(console(&["--dev=1"]).args(advised).env("PIN", "password"), "listUsers\n").with_code(0);
     }
+
+    // A command on standard input can take its password from the next line.
+    let mut beside_option = console(&["--dev=1", "--command=listUsers", "--file=-"]);
+    let log = run(&mut beside_option, "loginHSM PRECO admin -fd 0\n").with_code(1).stderr;
+    assert!(log.contains("standard input carries the commands; use -hpswd"), "{log}");
 }
 
 #[test]
