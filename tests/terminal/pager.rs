@@ -1,5 +1,6 @@
 //! Lists that are longer than the screen.
 
+use testutils::needs;
 use testutils::process::PROMPT;
 use testutils::terminal::{Session, console};
 
@@ -28,6 +29,20 @@ fn a_person_reads_a_long_list_page_by_page_and_may_leave_it() {
     session.send("quit\r");
     session.wait_for_end();
     session.assert_modes_restored();
+}
+
+#[test]
+fn the_last_page_says_how_to_leave_and_promises_no_further_page() {
+    needs!("less");
+    let mut session = person(&console(), &[]);
+    session.send("help\r");
+    session.wait_for("(Space: next page, q: end)");
+    session.send("G");
+    session.wait_for(LAST);
+    session.wait_for("(end of the list, q: leave)");
+    assert!(!session.screen().contains("next page"), "{}", session.screen());
+    session.send("q");
+    session.wait_for_row(PROMPT);
 }
 
 #[test]
