@@ -32,8 +32,8 @@ fn run(pager: &mut Command, text: &str) -> bool {
 }
 
 /// The default options of `less`. `FRX` are those that git uses, so that the text stays on the screen. `Ps` sets the
-/// rest of the string as the prompt, which explains how to quit. In that prompt, `?eLAST:OTHER.` shows `LAST` at the end
-/// of the text, and `OTHER` before it.
+/// rest of the string as the prompt, which explains how to quit. In that prompt, `?eLAST:OTHER.` shows `LAST` at the
+/// end of the text, and `OTHER` before it.
 const LESS: &str =
     "FRXPslines %lt-%lb?L of %L. (?eend of the list, q\\: leave:Space\\: next page, q\\: end.)$";
 

@@ -96,7 +96,8 @@ impl<'a> Shebang<'a> {
             differences.push(format!("in {}, and not in {}", common.shell, self.shell));
         }
 
-        let (own, given) = (self.options(), common.options());
+        let own = self.options();
+        let given = common.options();
         let lost = own.difference(&given).filter(|option| *option != ERREXIT);
         differences.extend(lost.map(|option| format!("without its option {option}")));
         differences

@@ -103,8 +103,8 @@ impl Change {
         self.already_done.is_some_and(|already| already.includes(*refusal))
     }
 
-    /// Returns a warning if some servers may have created a user whom other servers already had. No warning is due for a
-    /// server that has recognized a repeated command, because that server has compared the passwords.
+    /// Returns a warning if some servers may have created a user whom other servers already had. No warning is due for
+    /// a server that has recognized a repeated command, because that server has compared the passwords.
     pub(super) fn password_warning(&self, outcome: &ChangeOutcome) -> Option<String> {
         let NewUser { shown, change_password_line } = self.new_user.as_ref()?;
         let user_exists = ServerError::Refused(Refusal::UserExists);
