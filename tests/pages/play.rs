@@ -7,7 +7,9 @@ use std::process::Command;
 use cloudhsm::transcript::diff;
 use cloudhsm::transcript::markdown::as_shown;
 use tempfile::TempDir;
+use testutils::background::BackgroundDaemons;
 use testutils::environment::clean_command;
+use testutils::process::poll;
 use testutils::slot::{unused_net, unused_port};
 
 use super::console::FUNCTIONS;
@@ -125,7 +127,17 @@ impl Sandbox {
         });
         let script: String =
             scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
+
+        // A page may start HSMs in the sandbox, or in a copy of the checkout. Any daemon in the checkout itself is the
+        // developer's.
+        let copy = Some(root).filter(|root| *root != Path::new("."));
+        let daemons: Vec<_> =
+            copy.into_iter().chain([self.directory.path()]).map(BackgroundDaemons::below).collect();
         let mut printed = self.documented(&run(&format!("{script}{LEAVES_NO_STATE}"), root));
+        // A daemon exits a moment after `hsmd stop` has returned.
+        let ended = poll(|| daemons.iter().all(|daemons| daemons.ids().is_empty()).then_some(()));
+        assert!(ended.is_some(), "{}: leaves an HSM running; add: hsmd stop", page.path);
+
         let mut left = fs::read_dir(&self.directory).unwrap().map(|entry| entry.unwrap().path());
         let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
         assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);

@@ -1,4 +1,4 @@
-//! `hsmd run`: serves every HSM in a directory until a signal arrives.
+//! `hsmd run`: serves every HSM in a directory until a signal or `hsmd stop` ends it.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,11 +11,14 @@ use tokio_util::sync::CancellationToken;
 use files::os_error_text;
 use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::process::{self, FileLimitError};
+use hsmd::serving::daemon::Daemon;
 use hsmd::serving::probe::Probe;
 use hsmd::serving::run::{RunError, RunningHsm, StartOptions};
 use hsmd::storage::directory::{self, DirectoryError};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
+
+use super::detach;
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -32,6 +35,8 @@ pub(super) struct Options {
     pub(super) faults: Vec<FaultSpec>,
     /// Whether key replication is turned off.
     pub(super) no_replication: bool,
+    /// Whether `hsmd start` has started this process, and waits for its report.
+    pub(super) is_detached: bool,
 }
 
 /// An error that stops the daemon from starting.
@@ -65,7 +70,7 @@ pub(super) enum DaemonError {
     Signals(io::Error),
 }
 
-/// Serves until SIGTERM or SIGINT.
+/// Serves until SIGTERM, SIGINT or `hsmd stop`.
 ///
 /// # Errors
 ///
@@ -84,7 +89,8 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     let mut interrupt = listen_to(SignalKind::interrupt())?;
 
     let metrics = listen_for_metrics(options.metrics).await?;
-    let running = start_all(&directories, &options, max_connections).await?;
+    let daemon = Daemon::new(dir, directories.len());
+    let running = start_all(&directories, &options, max_connections, &daemon).await?;
     if !options.no_replication {
         running.iter().for_each(RunningHsm::start_replication);
     }
@@ -93,7 +99,10 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     start_monitoring(metrics, &running, &stop);
     notify::ready(running.len());
     tracing::info!(target: LOG_TARGET, "ready");
-    tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
+    if options.is_detached {
+        detach::report_ready();
+    }
+    tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {}, () = daemon.stop_requested() => {} }
 
     notify::stopping();
     tracing::info!(target: LOG_TARGET, "stopping");
@@ -121,12 +130,13 @@ async fn start_all(
     directories: &[PathBuf],
     options: &Options,
     max_connections: Option<u32>,
+    daemon: &Daemon,
 ) -> Result<Vec<RunningHsm>, DaemonError> {
     let mut running = Vec::new();
     let started = async {
         for directory in directories {
             let start = StartOptions { listen: options.listen, max_connections, ..StartOptions::default() };
-            let hsm = RunningHsm::start_with(directory, start)
+            let hsm = RunningHsm::start_in_daemon(directory, start, daemon)
                 .await
                 .map_err(|error| start_error(directory, error))?;
             tracing::info!(target: LOG_TARGET, hsm_id = %hsm.hsm_id, address = %hsm.address, "listening");

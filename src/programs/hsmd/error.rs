@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use files::{ReadError, os_error_text};
+use files::{ReadError, os_error_text, shell_argument};
 use hsmd::auditing::log::LogError;
 use hsmd::auditing::segment::SegmentError;
 use hsmd::faults::{FaultSpec, InjectError};
@@ -24,6 +24,7 @@ use service::control::OnDemandBackupError;
 use service::run::ServiceError;
 
 use super::daemon::DaemonError;
+use super::running::ControlError;
 use super::script::ScriptDefect;
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
@@ -48,6 +49,18 @@ pub(super) enum HsmdError {
     ClusterInTheWay { dir: PathBuf, commands: String },
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
+    #[error("not started: {}", .0.join(", "))]
+    NotStarted(Vec<String>),
+    #[error(
+        "{}: not stopped, because one process serves all HSMs of its cluster\n\
+         To stop them all, run `hsmd stop {cluster}`. After that, `hsmd start {cluster}` gives each HSM its own process.",
+        hsm.display()
+    )]
+    SharedProcess { hsm: PathBuf, cluster: String },
+    #[error("{}: still running, because it is not a member of this cluster; to stop it, run `hsmd stop {}`", .0.display(), shell_argument(.0))]
+    NoMember(PathBuf),
+    #[error("{path}: still running after {1} s, or started again meanwhile", path = .0.display())]
+    StillRunning(PathBuf, u64),
     /// The errors of a command that has gone on after each of them. They are reported one by one.
     #[error("{} errors", .0.len())]
     Several(Vec<Self>),
@@ -85,6 +98,8 @@ pub(super) enum HsmdError {
     Clone(#[from] CloneError),
     #[error(transparent)]
     ClusterMode(#[from] ClusterModeError),
+    #[error(transparent)]
+    Control(#[from] ControlError),
     #[error(transparent)]
     Daemon(#[from] DaemonError),
     #[error(transparent)]

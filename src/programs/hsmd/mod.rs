@@ -5,23 +5,27 @@ mod backup;
 mod child;
 mod cluster;
 mod daemon;
+mod detach;
 mod error;
 mod exec;
 mod fault;
+mod log;
 mod members;
 mod next;
 mod path_argument;
 mod rejections;
 mod restore;
+mod running;
 mod script;
 mod service;
+mod start;
 mod status;
+mod stop;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
-use std::io::{Write, stdin};
+use std::io::stdin;
 use std::net::SocketAddr;
-use std::panic;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Once};
@@ -29,7 +33,7 @@ use std::time::Duration;
 use std::{env, fs};
 
 use clap::error::{ContextKind, ErrorKind};
-use clap::{CommandFactory, Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use daemon::Options;
 use hsm::Unlock;
 use hsmd::faults::FaultSpec;
@@ -44,10 +48,9 @@ use protocol::user::UserType;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use tokio::runtime::Runtime;
 use tracing_subscriber::filter::LevelFilter;
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
 
 use self::error::HsmdError;
+use self::log::{LogFormat, report};
 use self::path_argument::{NewFile, PathArgument};
 use super::usage::{remove_value_tip, replace_tip};
 use crate::console::{self, Stream};
@@ -74,18 +77,10 @@ struct Arguments {
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  success; for `run` and `service`, stopped by SIGTERM or SIGINT
+  0  success; for `run` and `service`, stopped by SIGTERM or SIGINT; for `run`, also by `stop`
   1  failure
   2  usage error
 `exec` exits with the exit code of its program.";
-
-#[derive(Clone, Copy, ValueEnum)]
-enum LogFormat {
-    /// Lines of text
-    Text,
-    /// One JSON object per line
-    Json,
-}
 
 #[derive(Subcommand)]
 enum Command {
@@ -103,7 +98,19 @@ enum Command {
     /// Create, clone and initialize clusters
     #[command(subcommand)]
     Cluster(cluster::Command),
-    /// Run all HSMs of a cluster, or a single HSM, until SIGTERM or SIGINT
+    /// Start the stopped HSMs of a cluster, or a single HSM, in the background
+    #[command(after_help = start::DETAILS)]
+    Start {
+        /// Cluster directory, or the data directory of one HSM
+        dir: PathBuf,
+    },
+    /// Stop the HSMs of a cluster, or a single HSM, whether `start` or `run` has started them
+    #[command(after_help = stop::DETAILS)]
+    Stop {
+        /// Cluster directory, or the data directory of one HSM
+        dir: PathBuf,
+    },
+    /// Run all HSMs of a cluster, or a single HSM, in the foreground, until SIGTERM, SIGINT or `stop`
     Run {
         /// Cluster directory, or the data directory of one HSM
         dir: PathBuf,
@@ -119,6 +126,8 @@ enum Command {
         /// Do not fetch keys from other members; members without this option still fetch keys from these HSMs
         #[arg(long)]
         no_replication: bool,
+        #[arg(skip)]
+        is_detached: bool,
     },
     /// Wait until `hsmd run` or `hsmd service` accepts connections
     Wait {
@@ -198,13 +207,17 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     files::accept_only_inherited_descriptors();
     let usage_error =
         |kind, reason: &str| exit_with_usage(&Arguments::command().error(kind, reason), explanation);
-    let arguments =
-        Arguments::try_parse().unwrap_or_else(|usage| exit_with_usage(&with_correct_tip(usage), explanation));
+    let arguments = parse().unwrap_or_else(|usage| exit_with_usage(&with_correct_tip(usage), explanation));
+    let format = arguments.log_format;
     // `exec` logs only warnings and errors, so that the output is mostly that of its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
-    start_log(arguments.log_format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO });
+    // A child of `hsmd start` repeats its warnings and its error on standard output, which `hsmd start` shows.
+    let is_detached = matches!(arguments.command, Some(Command::Run { is_detached: true, .. }));
+    let copy = is_detached.then_some(Stream::Output);
+    log::start(format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO }, copy);
+
     let result = match (arguments.generate, arguments.command) {
-        (None, Some(command)) => dispatch(command),
+        (None, Some(command)) => dispatch(command, format),
         (Some(kind), None) => print_generated(kind),
         (Some(_), Some(_)) => {
             usage_error(ErrorKind::ArgumentConflict, "--generate cannot be combined with a command")
@@ -214,21 +227,36 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            report(&error, arguments.log_format);
+            report(&error, format, Stream::Error);
+            if let Some(stream) = copy {
+                report(&error, format, stream);
+            }
             ExitCode::FAILURE
         }
     }
 }
 
-fn dispatch(command: Command) -> Result<(), HsmdError> {
+fn parse() -> Result<Arguments, clap::Error> {
+    let matches = detach::with_option(Arguments::command()).try_get_matches()?;
+    let mut arguments =
+        Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut Arguments::command()))?;
+    if let Some(Command::Run { is_detached, .. }) = &mut arguments.command {
+        *is_detached = detach::is_child(&matches);
+    }
+    Ok(arguments)
+}
+
+fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
         Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file.as_deref()),
         Command::Restore(arguments) => restore::run(&arguments),
         Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
-        Command::Run { dir, listen, metrics, faults, no_replication } => {
-            run(&dir, Options { listen, metrics, faults, no_replication })
+        Command::Start { dir } => start::run(&dir, format),
+        Command::Stop { dir } => stop::run(&dir),
+        Command::Run { dir, listen, metrics, faults, no_replication, is_detached } => {
+            run(&dir, Options { listen, metrics, faults, no_replication, is_detached })
         }
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
         Command::Status { dir } => status::run(&dir),
@@ -248,11 +276,13 @@ fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
     const CLONE: &str = "to clone a cluster, run `hsmd cluster clone SOURCE DIR`";
     const WITHOUT_CLUSTER: &str =
         "omit the word cluster: `hsmd backup DIR FILE`, `hsmd restore DIR FILE`, `hsmd status DIR`";
+    const START_WITHOUT_CLUSTER: &str = "omit the word cluster: `hsmd start DIR`, `hsmd stop DIR`";
 
     let follows_cluster = env::args_os().any(|word| word == "cluster");
     match usage.get(ContextKind::InvalidSubcommand).map(ToString::to_string).as_deref() {
         Some("clone") => replace_tip(&mut usage, CLONE),
         Some("backup" | "restore" | "status") if follows_cluster => replace_tip(&mut usage, WITHOUT_CLUSTER),
+        Some("start" | "stop") if follows_cluster => replace_tip(&mut usage, START_WITHOUT_CLUSTER),
         _ => remove_value_tip(&mut usage),
     }
     usage
@@ -273,38 +303,6 @@ fn print_generated(artifact: Artifact) -> Result<(), HsmdError> {
     Ok(console::write_stdout(&content)?)
 }
 
-/// Starts the log. If standard error is closed, the HSMs keep running without a log.
-fn start_log(format: LogFormat, level: LevelFilter) {
-    let filter = console::log_filter(level);
-    let log = tracing_subscriber::fmt()
-        .with_max_level(LevelFilter::TRACE)
-        .with_writer(|| Stream::Error)
-        .log_internal_errors(false);
-    match format {
-        LogFormat::Text => log.finish().with(filter).init(),
-        LogFormat::Json => {
-            log.json().flatten_event(true).finish().with(filter).init();
-            panic::set_hook(Box::new(|panic| report_as_json(panic)));
-        }
-    }
-}
-
-/// Reports why the program failed. If standard error is closed, the message is lost.
-fn report(error: &HsmdError, format: LogFormat) {
-    match (error, format) {
-        (HsmdError::Several(errors), _) => errors.iter().for_each(|error| report(error, format)),
-        (_, LogFormat::Text) => drop(writeln!(Stream::Error, "hsmd: {error}")),
-        (_, LogFormat::Json) => report_as_json(error),
-    }
-}
-
-/// Prints an error as a line of the JSON log, whatever `RUST_LOG` filters out.
-fn report_as_json(error: &dyn Display) {
-    let log = tracing_subscriber::fmt().with_writer(|| Stream::Error).log_internal_errors(false);
-    let unfiltered = log.json().flatten_event(true).finish();
-    tracing::subscriber::with_default(unfiltered, || tracing::error!(target: LOG_TARGET, "{error}"));
-}
-
 /// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with
 /// keys behind.
 fn ignore_signals() -> Result<(), HsmdError> {
@@ -322,6 +320,9 @@ fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), H
 }
 
 fn run(dir: &Path, options: Options) -> Result<(), HsmdError> {
+    if options.is_detached {
+        detach::detach(dir)?;
+    }
     Ok(runtime()?.block_on(daemon::run(dir, options))?)
 }
 

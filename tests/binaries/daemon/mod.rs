@@ -18,6 +18,8 @@ mod restore;
 mod running;
 mod several_hosts;
 mod short_forms;
+mod start;
+mod stop;
 pub(crate) mod storage_failures;
 mod unlock;
 mod whole_cluster;

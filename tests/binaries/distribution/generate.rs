@@ -103,6 +103,8 @@ const PROGRAMS: [Program; 6] = [
             &["cluster", "initialize"],
             &["cluster", "add-member"],
             &["cluster", "remove-member"],
+            &["start"],
+            &["stop"],
             &["run"],
             &["wait"],
             &["status"],

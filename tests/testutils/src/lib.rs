@@ -13,6 +13,9 @@
 //!
 //! Take any other address or port from [`slot`]. If an address must be free again later, use [`socket::listen`].
 //!
+//! A `Cluster` kills the daemons that `hsmd start` has started in or beside its directory. For any other directory, use
+//! [`background::BackgroundDaemons`].
+//!
 //! # How to wait
 //!
 //! * Wait for a result that lasts: output, a line in a log, a metric, or an exit. [`process::Process`] and
@@ -38,6 +41,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(missing_docs, reason = "only the tests use this crate")]
 
+pub mod background;
 pub mod bulk_keys;
 mod capture;
 pub mod close_relay;

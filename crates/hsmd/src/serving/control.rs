@@ -11,12 +11,12 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
-use zeroize::Zeroizing;
 
 use super::condition::Condition;
+use super::daemon::{Daemon, DaemonInfo};
 use super::fault_request::{self, FaultRequest};
 use super::shared::Shared;
-use super::socket::{self, Socket, encode};
+use super::socket::{self, Response, Socket, encode};
 use crate::engine::Engine;
 use crate::storage::directory::read_settings;
 use crate::storage::store::audit::PruneError;
@@ -46,6 +46,12 @@ pub enum ControlRequest {
     Fault(FaultRequest),
     /// Reloads the list of members from the settings. The response is a `Result<(), String>`.
     ReloadMembers,
+    /// Asks which process serves the HSM. The response is an `Option<DaemonInfo>`, which is `None` if that process is
+    /// not a [`Daemon`].
+    DescribeDaemon,
+    /// Stops this daemon, with all of its HSMs, after the response has been sent. The response is `false`, and nothing
+    /// stops, if another process has taken over the HSM meanwhile.
+    StopDaemon(DaemonInfo),
 }
 
 /// How long a client waits for a response.
@@ -56,6 +62,7 @@ pub struct Control {
     socket: Socket,
     /// The running HSM, for the requests that need more than its engine. Empty until `with_hsm` sets it.
     hsm: Weak<Shared>,
+    daemon: Option<Daemon>,
     directory: PathBuf,
 }
 
@@ -69,12 +76,13 @@ impl Control {
         Socket::listen(directory).map(|socket| Self {
             socket,
             hsm: Weak::new(),
+            daemon: None,
             directory: directory.to_owned(),
         })
     }
 
-    pub(super) fn with_hsm(self, hsm: &Arc<Shared>) -> Self {
-        Self { hsm: Arc::downgrade(hsm), ..self }
+    pub(super) fn with_hsm(self, hsm: &Arc<Shared>, daemon: Option<Daemon>) -> Self {
+        Self { hsm: Arc::downgrade(hsm), daemon, ..self }
     }
 
     /// Serves requests until `stop`.
@@ -83,9 +91,10 @@ impl Control {
             let engine = engine.clone();
             let hsm = self.hsm.clone();
             let directory = self.directory.clone();
-            async move { handle(request, &engine, &hsm, &directory).await }
+            let daemon = self.daemon.clone();
+            async move { handle(request, &engine, &hsm, daemon.as_ref(), &directory).await }
         };
-        self.socket.serve(handler, stop).await;
+        self.socket.respond(handler, stop).await;
     }
 }
 
@@ -94,9 +103,11 @@ async fn handle(
     request: ControlRequest,
     engine: &Engine,
     hsm: &Weak<Shared>,
+    daemon: Option<&Daemon>,
     directory: &Path,
-) -> Option<Zeroizing<Vec<u8>>> {
-    match request {
+) -> Option<Response> {
+    let mut afterwards = None;
+    let bytes = match request {
         ControlRequest::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
         ControlRequest::Unlock(user) => {
             encode(&engine.transact(move |hsm, now| hsm.unlock(&user, now)).await)
@@ -121,7 +132,13 @@ async fn handle(
             encode(&part.unwrap_or_else(store_failed))
         }
         ControlRequest::Prune(from, to) => encode(&prune(engine, from, to).await),
-    }
+        ControlRequest::DescribeDaemon => encode(&daemon.map(|daemon| &daemon.info)),
+        ControlRequest::StopDaemon(meant) => {
+            afterwards = daemon.filter(|daemon| daemon.info == meant).map(Daemon::stop_on_drop);
+            encode(&afterwards.is_some())
+        }
+    };
+    Some(Response { bytes: bytes?, afterwards })
 }
 
 async fn prune(engine: &Engine, from: AuditHead, to: AuditHead) -> Result<(), String> {

@@ -6,12 +6,14 @@
 //! * `session` reads the requests of one connection, and passes them to the [`engine`](crate::engine).
 //! * [`requests`] counts requests, and a [`probe`] samples the HSM for monitoring.
 //! * [`control`] serves the owner of the directory, who can inject faults for testing, such as a lasting [`condition`].
-//!   The `gate` holds the faults that are in effect.
+//!   The `gate` holds the faults that are in effect. The owner can also stop the [`daemon`] that serves the HSM.
 
 mod client_verifier;
 pub mod condition;
 pub mod control;
+pub mod daemon;
 pub mod fault_request;
+mod file_id;
 mod gate;
 mod listener;
 mod notices;

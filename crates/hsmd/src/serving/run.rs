@@ -11,6 +11,7 @@ use tokio::task;
 use tokio_util::sync::CancellationToken;
 
 use super::control::Control;
+use super::daemon::Daemon;
 use super::gate::Gate;
 use super::requests::Requests;
 use super::server;
@@ -113,7 +114,20 @@ impl RunningHsm {
     ///
     /// See [`start`](Self::start).
     pub async fn start_with(directory: &Path, start: StartOptions) -> Result<Self, RunError> {
-        Self::serve(directory, HsmDirectory::open(directory)?, start)
+        Self::serve(directory, HsmDirectory::open(directory)?, start, None)
+    }
+
+    /// Like [`start_with`](Self::start_with), in a process that a request on the HSM's control socket may stop.
+    ///
+    /// # Errors
+    ///
+    /// See [`start`](Self::start).
+    pub async fn start_in_daemon(
+        directory: &Path,
+        start: StartOptions,
+        daemon: &Daemon,
+    ) -> Result<Self, RunError> {
+        Self::serve(directory, HsmDirectory::open(directory)?, start, Some(daemon.clone()))
     }
 
     /// Like [`start`](Self::start), for a directory that this process has just created, and deletes when it exits.
@@ -124,10 +138,15 @@ impl RunningHsm {
     /// See [`start`](Self::start).
     pub async fn start_temporary(directory: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
         let opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
-        Self::serve(directory, opened, StartOptions { listen, ..StartOptions::default() })
+        Self::serve(directory, opened, StartOptions { listen, ..StartOptions::default() }, None)
     }
 
-    fn serve(directory: &Path, opened: HsmDirectory, start: StartOptions) -> Result<Self, RunError> {
+    fn serve(
+        directory: &Path,
+        opened: HsmDirectory,
+        start: StartOptions,
+        daemon: Option<Daemon>,
+    ) -> Result<Self, RunError> {
         let StartOptions { listen, clock, max_connections: descriptor_limit } = start;
         let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -177,7 +196,7 @@ impl RunningHsm {
 
         let weak = Arc::downgrade(&shared);
         let stop = CancellationToken::new();
-        let control = serve_control_socket(directory, &shared, &stop);
+        let control = serve_control_socket(directory, &shared, daemon, &stop);
         let serving = tokio::spawn(server::serve(listener, shared, stop.clone()));
         let extra_listeners = Vec::new();
         let mut running =
@@ -287,13 +306,14 @@ impl RunningHsm {
 fn serve_control_socket(
     directory: &Path,
     shared: &Arc<Shared>,
+    daemon: Option<Daemon>,
     stop: &CancellationToken,
 ) -> Option<task::JoinHandle<()>> {
     // This can fail, for example because socket paths are limited to about 100 bytes. The HSM serves anyway.
     let control = Control::listen(directory).inspect_err(|error| {
         tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
     });
-    Some(tokio::spawn(control.ok()?.with_hsm(shared).serve(shared.engine.clone(), stop.clone())))
+    Some(tokio::spawn(control.ok()?.with_hsm(shared, daemon).serve(shared.engine.clone(), stop.clone())))
 }
 
 /// Returns the second address that an HSM listens on. An HSM on the default port, 2225, also listens on 2223, the port

@@ -13,13 +13,16 @@ use std::os::unix::net;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::{sleep, timeout};
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 use zeroize::Zeroizing;
+
+use super::file_id::FileId;
 
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::socket::ask;
@@ -40,6 +43,20 @@ const MAX_REQUEST: u64 = 4096;
 pub struct Socket {
     listener: UnixListener,
     path: PathBuf,
+    file: Option<FileId>,
+}
+
+/// An encoded response, and what is to follow it.
+pub(super) struct Response {
+    pub(super) bytes: Zeroizing<Vec<u8>>,
+    /// A guard that is dropped once the response has been sent, or could not be sent.
+    pub(super) afterwards: Option<DropGuard>,
+}
+
+impl From<Zeroizing<Vec<u8>>> for Response {
+    fn from(bytes: Zeroizing<Vec<u8>>) -> Self {
+        Self { bytes, afterwards: None }
+    }
 }
 
 impl Socket {
@@ -53,7 +70,8 @@ impl Socket {
             Ok(()) | Err(_) => {}
         }
         // The socket's own mode depends on the umask. The directory's mode, 0700, is what protects it.
-        Ok(Self { listener: with_socket_path(directory, UnixListener::bind)?, path })
+        let listener = with_socket_path(directory, UnixListener::bind)?;
+        Ok(Self { listener, file: FileId::of(&path), path })
     }
 
     /// Serves requests until `stop` is cancelled. `handler` gets a decoded request, and returns a response from
@@ -62,6 +80,18 @@ impl Socket {
     where
         Q: DeserializeOwned + Send,
         A: Future<Output = Option<Zeroizing<Vec<u8>>>> + Send,
+    {
+        self.respond(move |request| handler(request).map(|bytes| bytes.map(Response::from)), stop).await;
+    }
+
+    /// Like [`serve`](Self::serve), for a handler that returns a [`Response`].
+    pub(super) async fn respond<Q, A>(
+        self,
+        handler: impl Fn(Q) -> A + Clone + Send + 'static,
+        stop: CancellationToken,
+    ) where
+        Q: DeserializeOwned + Send,
+        A: Future<Output = Option<Response>> + Send,
     {
         loop {
             let accepted = tokio::select! {
@@ -86,17 +116,19 @@ impl Socket {
 async fn serve_connection<Q, A>(mut stream: UnixStream, handler: impl Fn(Q) -> A) -> io::Result<()>
 where
     Q: DeserializeOwned,
-    A: Future<Output = Option<Zeroizing<Vec<u8>>>>,
+    A: Future<Output = Option<Response>>,
 {
     let mut request = Vec::new();
     timeout(TIMEOUT, (&mut stream).take(MAX_REQUEST).read_to_end(&mut request)).await??;
     let request = postcard::from_bytes(&request).map_err(|_| io::ErrorKind::InvalidData)?;
-    let response = handler(request).await.ok_or(io::ErrorKind::InvalidData)?;
-    timeout(TIMEOUT, async {
-        stream.write_all(&response).await?;
+    let Response { bytes, afterwards } = handler(request).await.ok_or(io::ErrorKind::InvalidData)?;
+    let send = async {
+        stream.write_all(&bytes).await?;
         stream.shutdown().await
-    })
-    .await?
+    };
+    let sent = timeout(TIMEOUT, send).await;
+    drop(afterwards);
+    sent?
 }
 
 /// Encodes a response.
@@ -106,8 +138,11 @@ pub fn encode(response: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
 
 impl Drop for Socket {
     fn drop(&mut self) {
-        // Loses nothing: `listen` has created this file. If the removal fails, the next start replaces the file.
-        let _ = std::fs::remove_file(&self.path);
+        // If the directory has been moved away, the path may now lead to the socket of another HSM.
+        if FileId::of(&self.path) == self.file {
+            // Loses nothing: `listen` has created this file. If the removal fails, the next start replaces the file.
+            let _ = std::fs::remove_file(&self.path);
+        }
     }
 }
 

@@ -74,7 +74,7 @@ impl HsmOwner {
         self.change_owner(&created)
     }
 
-    fn change_owner(self, file: &File) -> io::Result<()> {
+    pub(super) fn change_owner(self, file: &File) -> io::Result<()> {
         fchown(file, self.0.map(|(user, _)| user), self.0.map(|(_, group)| group))
     }
 }

@@ -10,6 +10,7 @@ use hsmd::storage::settings::HashCost;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::background::BackgroundDaemons;
 use crate::process::{Exited, PROMPT, Process, console, hsmd, run, utf8};
 pub use crate::slot::unused_net;
 
@@ -23,6 +24,7 @@ pub const PASSWORD: &str = "password1";
 pub struct Cluster {
     /// The HSMs that the cluster runs itself, by node. As the first field, they end before the directory is removed.
     daemons: BTreeMap<u32, Process>,
+    background: BackgroundDaemons,
     home: TempDir,
     /// The first three octets of the HSMs' addresses.
     net: String,
@@ -56,7 +58,9 @@ impl Cluster {
     }
 
     fn init(net: String, port: u16, nodes: u32, options: &[&str]) -> Self {
-        let cluster = Self { daemons: BTreeMap::new(), home: tempfile::tempdir().unwrap(), net, port, nodes };
+        let home = tempfile::tempdir().unwrap();
+        let background = BackgroundDaemons::below(home.path());
+        let cluster = Self { daemons: BTreeMap::new(), background, home, net, port, nodes };
         let net = format!("{}.0", cluster.net);
         let port = port.to_string();
         let nodes = nodes.to_string();
@@ -124,6 +128,11 @@ impl Cluster {
     /// Starts `hsmd run` for one HSM, and waits until it is ready.
     pub fn run_hsm(&self, node: u32) -> Process {
         self.run_in(&format!("hsm{node}"))
+    }
+
+    /// Returns the daemons that `hsmd start` has started in or beside the cluster's directory.
+    pub fn background(&self) -> &BackgroundDaemons {
+        &self.background
     }
 
     /// Runs the console with these commands as its standard input.

@@ -1,0 +1,106 @@
+//! Finds out whether an HSM runs, and in which process, for `hsmd start` and `hsmd stop`.
+//!
+//! A running HSM has locked its store, and listens on its control socket. The lock comes first and goes last, so an HSM
+//! that is starting or stopping has only the lock.
+
+use std::fs::{File, TryLockError};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use std::{io, panic, thread};
+
+use files::os_error_text;
+use hsmd::serving::control::{self, ControlRequest};
+use hsmd::serving::daemon::DaemonInfo;
+use hsmd::serving::socket::is_served;
+use hsmd::storage::directory::STORE;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// How long a store may be locked without a socket. A stopping HSM takes up to five seconds to finish its requests.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A daemon of an earlier release closes the connection without a response. So does a daemon that has just begun to
+/// stop, but its socket vanishes long before this many requests have been sent.
+const MAX_UNANSWERED: u32 = 200;
+
+/// The reason why an HSM can be neither started nor stopped.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ControlError {
+    #[error(
+        "{}: served by `hsmd service`, `hsmd exec` or a console's --dev-dir, which starts and stops its HSMs itself; \
+         they stop when that program ends",
+        .0.display()
+    )]
+    InOtherProgram(PathBuf),
+    #[error(
+        "{}: served by a process of an earlier release, which `hsmd start` and `hsmd stop` cannot control; end that \
+         process with Ctrl-C or kill",
+        .0.display()
+    )]
+    EarlierRelease(PathBuf),
+    #[error(
+        "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`; end that \
+         process first",
+        .0.display()
+    )]
+    Locked(PathBuf),
+    #[error("{}: {}", .0.display(), os_error_text(.1))]
+    Unreachable(PathBuf, io::Error),
+}
+
+/// Returns the `hsmd run` that serves an HSM, or `None` if the HSM is stopped. If the HSM is starting or stopping, this
+/// waits for the result.
+pub(super) fn find_daemon(hsm: &Path) -> Result<Option<DaemonInfo>, ControlError> {
+    let deadline = Instant::now() + LOCK_TIMEOUT;
+    let mut unanswered = 0;
+    loop {
+        match control::request::<Option<DaemonInfo>>(hsm, &ControlRequest::DescribeDaemon) {
+            Ok(Some(Some(daemon))) => return Ok(Some(daemon)),
+            Ok(Some(None)) => return Err(ControlError::InOtherProgram(hsm.to_owned())),
+            Ok(None) if !is_locked(hsm) => return Ok(None),
+            Ok(None) if Instant::now() > deadline => return Err(ControlError::Locked(hsm.to_owned())),
+            Ok(None) => {}
+            Err(error) if error.kind() != io::ErrorKind::InvalidData => {
+                return Err(ControlError::Unreachable(hsm.to_owned(), error));
+            }
+            Err(_) if unanswered == MAX_UNANSWERED => {
+                return Err(ControlError::EarlierRelease(hsm.to_owned()));
+            }
+            Err(_) => unanswered += 1,
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+}
+
+/// Waits until an HSM has neither a socket nor a locked store. Returns `false` if the deadline passes first.
+pub(super) fn wait_until_stopped(hsm: &Path, deadline: Instant) -> bool {
+    while is_served(hsm).unwrap_or(true) || is_locked(hsm) {
+        if Instant::now() > deadline {
+            return false;
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    true
+}
+
+fn is_locked(hsm: &Path) -> bool {
+    // The lock is shared, so that two commands that ask at once do not take each other for the HSM.
+    let is_taken = |store: File| matches!(store.try_lock_shared(), Err(TryLockError::WouldBlock));
+    let store = hsm.join(STORE);
+    store.is_file() && File::open(store).is_ok_and(is_taken)
+}
+
+/// Calls `work` for all HSMs at once, so that an HSM that does not respond delays no other. Keeps their order.
+pub(super) fn in_parallel<H: Send, R: Send>(
+    hsms: impl IntoIterator<Item = H>,
+    work: impl Fn(H) -> R + Sync,
+) -> Vec<R> {
+    let work = &work;
+    thread::scope(|scope| {
+        let threads: Vec<_> = hsms.into_iter().map(|hsm| scope.spawn(move || work(hsm))).collect();
+        threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap_or_else(|it| panic::resume_unwind(it)))
+            .collect()
+    })
+}

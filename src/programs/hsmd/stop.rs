@@ -1,0 +1,107 @@
+//! `hsmd stop`: stops the HSMs of a directory through their control sockets.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use files::shell_argument;
+use hsmd::provisioning::member_list::{MemberDefect, list_members};
+use hsmd::serving::control::{self, ControlRequest};
+use hsmd::serving::daemon::DaemonInfo;
+use hsmd::serving::socket::is_served;
+use hsmd::storage::directory::{DirectoryError, STORE};
+
+use super::error::HsmdError;
+use super::print;
+use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
+
+pub(super) const DETAILS: &str = "\
+The HSMs finish the requests that they have received.
+The exit code is 0 if nothing in DIR runs afterwards, and otherwise 1.";
+
+/// How long the HSMs may take to close their stores.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
+    let members = member_directories(dir)?;
+    let others = subdirectories_with_store(dir).into_iter().filter(|hsm| !members.contains(hsm));
+    let hsms: Vec<_> = members.iter().cloned().chain(others).collect();
+
+    // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
+    let daemons = in_parallel(&hsms, |hsm| find_daemon(hsm));
+    let mut errors = Vec::new();
+    let mut stopping = Vec::new();
+    for (hsm, daemon) in hsms.iter().zip(daemons) {
+        match daemon {
+            Ok(Some(daemon)) => match check_scope(&daemon, hsm, dir, &members) {
+                Ok(()) => {
+                    // The request fails if the daemon is stopping already. The wait below tells what has happened.
+                    let _ = control::request::<bool>(hsm, &ControlRequest::StopDaemon(daemon));
+                    stopping.push((hsm, format!("Stopped {}\n", hsm.display())));
+                }
+                Err(error) => errors.push(error),
+            },
+            Ok(None) if members.contains(hsm) => {
+                let state = if hsm.exists() { "already stopped" } else { "missing" };
+                stopping.push((hsm, format!("{} is {state}\n", hsm.display())));
+            }
+            Ok(None) => {}
+            Err(error) => errors.push(error.into()),
+        }
+    }
+
+    // Wait even for an HSM that was stopped: a daemon that was still starting its HSMs may have opened it since.
+    let deadline = Instant::now() + TIMEOUT;
+    for (hsm, line) in stopping {
+        if wait_until_stopped(hsm, deadline) {
+            errors.extend(print(&line).err());
+        } else {
+            errors.push(HsmdError::StillRunning(hsm.clone(), TIMEOUT.as_secs()));
+        }
+    }
+    HsmdError::of_all(errors)
+}
+
+/// Returns the directories of the members, even of damaged or missing members, but not those with a foreign HSM.
+fn member_directories(dir: &Path) -> Result<Vec<PathBuf>, HsmdError> {
+    match list_members(dir) {
+        Ok(listed) => {
+            let own = listed.into_iter().filter(|hsm| !matches!(hsm.settings, Err(MemberDefect::Foreign(_))));
+            Ok(own.map(|hsm| hsm.directory).collect())
+        }
+        // The directory is that of one HSM, which has lost its settings, perhaps while it was running.
+        Err(DirectoryError::HalfMade(..)) => Ok(vec![dir.to_owned()]),
+        Err(DirectoryError::Foreign(_)) if belongs_to_service(dir) => {
+            Err(ControlError::InOtherProgram(dir.to_owned()).into())
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Returns whether a directory without members is a running service's account, or one of that account's clusters.
+fn belongs_to_service(dir: &Path) -> bool {
+    let is_in_other_program =
+        |hsm: &PathBuf| matches!(find_daemon(hsm), Err(ControlError::InOtherProgram(_)));
+    is_served(dir).unwrap_or_default() || subdirectories_with_store(dir).iter().any(is_in_other_program)
+}
+
+fn subdirectories_with_store(dir: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    paths.filter(|path| path.join(STORE).exists()).collect()
+}
+
+/// Fails if stopping the daemon of `hsm` would stop anything that the user has not named with `dir`.
+fn check_scope(daemon: &DaemonInfo, hsm: &Path, dir: &Path, members: &[PathBuf]) -> Result<(), HsmdError> {
+    if daemon.serves_directory(dir) {
+        return Ok(());
+    }
+
+    if daemon.hsm_count() > 1 {
+        // The cluster's directory is the HSM's parent, unless the HSM has been moved. Prefer the user's spelling.
+        let parents = [hsm.parent().map(Path::to_owned), hsm.join("..").canonicalize().ok()];
+        let cluster = parents.into_iter().flatten().find(|parent| daemon.serves_directory(parent));
+        let cluster = cluster.map_or_else(|| "CLUSTER_DIR".to_owned(), shell_argument);
+        return Err(HsmdError::SharedProcess { hsm: hsm.to_owned(), cluster });
+    }
+    if members.iter().any(|member| member == hsm) { Ok(()) } else { Err(HsmdError::NoMember(hsm.to_owned())) }
+}
