@@ -46,8 +46,7 @@ jobs:
       - run: cloudhsm_mgmt_util check --strict --dev 2 examples/runbook.transcript
       - run: |
           hsmd cluster init /tmp/cluster --nodes 3 --host 127.0.0.1 --port 22250
-          hsmd run /tmp/cluster &
-          hsmd wait /tmp/cluster
+          hsmd start /tmp/cluster
           cloudhsm_mgmt_util /tmp/cluster/cloudhsm_mgmt_util.cfg < examples/first_session.txt
-          kill $!
+          hsmd stop /tmp/cluster
       - run: cc -std=gnu17 -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib

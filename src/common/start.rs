@@ -30,8 +30,8 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     let directory =
         if directory == Path::new("") { Path::new(".") } else { directory.components().as_path() };
     Some(match hsm_directories(directory) {
-        Ok(_) => format!("`hsmd run {}` starts the HSMs, if they are stopped", shell_argument(directory)),
-        Err(_) => "`hsmd run DIR` starts the HSMs of a cluster's directory, if they are stopped".to_owned(),
+        Ok(_) => format!("`hsmd start {}` starts the HSMs, if they are stopped", shell_argument(directory)),
+        Err(_) => "`hsmd start DIR` starts the HSMs of a cluster's directory, if they are stopped".to_owned(),
     })
 }
 

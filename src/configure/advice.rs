@@ -101,7 +101,7 @@ pub(crate) fn describe_missing_installation(error: &ConfigureError) -> Option<St
     Some(format!(
         "{directory} has no configuration yet\n\
          First install the files of a cluster of hsmd: `configure --cluster DIR`\n\
-         If you have no cluster, `hsmd cluster init DIR` creates one, and `hsmd run DIR` starts it.\n\n\
+         If you have no cluster, `hsmd cluster init DIR` creates one, and `hsmd start DIR` starts it.\n\n\
          If the cluster is on another machine, create the missing files as follows, and then copy its customerCA.crt \
          to {directory}.\n\
          {error}"

@@ -22,14 +22,18 @@ use testutils::environment::clean_command;
 use testutils::process::utf8;
 
 /// The beginnings of lines that build, install or change the machine.
-const NOT_RUN: [&str; 11] = [
+const NOT_RUN: [&str; 15] = [
     "cargo build",
+    "cargo install ",
     "export PATH=",
     "tests/run",
     "pip ",
     "packaging/",
     "systemctl ",
     "/opt/cloudhsm/bin/hsmd cluster init --dir /var/lib/hsmd",
+    "/opt/cloudhsm/bin/hsmd cluster init /var/lib/hsmd",
+    "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd",
+    "mv /var/lib/",
     "docker ",
     "    --publish ",
     "    localhost/cloudhsm-mgmt-util",

@@ -86,6 +86,13 @@ const NOT_RUN: &[(&str, &str)] = &[
     ),
     ("/opt/cloudhsm/bin/hsmd cluster init /var/lib/hsmd", "packaging/try-installed runs it"),
     ("systemctl enable --now hsmd", "packaging/try-installed runs it"),
+    ("systemctl stop hsmd", "changes the machine"),
+    ("mv /var/lib/private/hsmd /var/lib/private/hsmd.old", "changes the machine"),
+    (
+        "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd /root/first.backup",
+        "tests/binaries/daemon/restore.rs restores through such a link",
+    ),
+    ("systemctl start hsmd", "changes the machine"),
     ("pip install python-pkcs11", "tests/run installs it"),
     ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),
     ("fuzz/run wire -max_total_time=240", "takes minutes"),

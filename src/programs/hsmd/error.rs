@@ -43,8 +43,9 @@ pub(super) enum HsmdError {
     NoBackup,
     #[error(
         "{}: not restored, because the cluster there may have later keys, audit logs and the CA's private key\n\
-         To replace that cluster, stop it, and then run:\n{commands}",
-        dir.display()
+         To replace that cluster, stop it with `hsmd stop {}`, and then run:\n{commands}",
+        dir.display(),
+        shell_argument(dir)
     )]
     ClusterInTheWay { dir: PathBuf, commands: String },
     #[error("not running: {}", .0.join(", "))]

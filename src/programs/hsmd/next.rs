@@ -38,11 +38,11 @@ impl Users {
     }
 }
 
-/// Prints how to run a cluster and log in. `action` is what was done to the directory, such as `Created`.
+/// Prints how to start a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
     let config = dir.join(CONFIG);
     let pkcs11_config = dir.join(PKCS11_CONFIG);
-    let mut steps = format!("{action} {}\nNext: hsmd run {}\n", dir.display(), shell_argument(dir));
+    let mut steps = format!("{action} {}\nNext: hsmd start {}\n", dir.display(), shell_argument(dir));
     if config.exists() {
         steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", shell_argument(config)));
     }
@@ -92,7 +92,8 @@ pub(super) fn print_restoration_steps(dir: &Path, restored: &Restoration) -> Res
         ))?;
     }
     print(
-        "The CA's private key is not restored, because no backup has it; renewing the certificates needs that key.\n",
+        "Restart any application that is still running, because it takes the restored HSMs for another cluster's.\n\
+         The CA's private key is not restored, because no backup has it; renewing the certificates needs that key.\n",
     )
 }
 
@@ -122,7 +123,7 @@ pub(super) fn print_member_steps(
 ) -> Result<(), HsmdError> {
     let directory = directory.clone().unwrap_or_default();
     print(&format!(
-        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd run {}\n",
+        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd start {}\n",
         member.hostname,
         member.port,
         shell_argument(&directory),

@@ -4,7 +4,7 @@ use std::fs;
 
 use hsmd::storage::directory::read_settings;
 use testutils::cluster::{CO_PASSWORD, Cluster, PASSWORD, listed_users, unused_net};
-use testutils::process::{Exited, Process, run};
+use testutils::process::{Exited, run};
 use testutils::slot::{unused_port, unused_ports};
 use testutils::socket::listen;
 
@@ -34,9 +34,7 @@ fn the_printed_commands_reach_a_running_source_and_its_clone() {
         let printed = beside(&east, &line).with_code(0).stdout;
         assert!(printed.contains(&format!("node ID {first_node} at {net}.1:{port}\n")), "{printed}");
 
-        let start = format!("exec {}", between(&printed, "Next: ", "\n"));
-        let west = Process::start(&mut shell(&start, &east.path("..")));
-        west.wait_until_ready();
+        beside(&east, between(&printed, "Next: ", "\n")).with_code(0);
         let both = between(&printed, "While both clusters run:", "\n");
         let session = format!("{both} -c 'loginHSM CO admin {CO_PASSWORD}' -c listUsers -c compareHSM");
         let users = listed_users(&beside(&east, &session).with_code(0).stdout);

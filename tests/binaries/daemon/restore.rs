@@ -42,11 +42,12 @@ fn the_printed_steps_replace_a_cluster_behind_a_link_and_keep_its_files() {
     assert!(log.contains("is in use") && !cluster.path("../new").exists(), "{log}");
 
     let log = beside(&cluster, &format!("hsmd restore link {BACKUP}")).with_code(1).stderr;
-    cluster.stop(0);
-    let restored = beside(&cluster, log.split_once("stop it, and then run:").unwrap().1).with_code(0);
+    beside(&cluster, log.split('`').nth(1).unwrap()).with_code(0);
+    let restored = beside(&cluster, log.split_once("and then run:").unwrap().1).with_code(0);
 
     assert_eq!(restored.stderr, "");
     assert!(restored.stdout.contains("private key is not restored"), "{}", restored.stdout);
+    assert!(restored.stdout.contains("Restart any application"), "{}", restored.stdout);
     assert!(cluster.path("../cluster.old2/owner/customerCA.key").exists());
     cluster.start(0);
     cluster.apply(&["loginHSM CU alice password1", "getKeyInfo 6"]);

@@ -89,7 +89,7 @@ fn only_stopped_hsms_get_the_advice_to_start_them() {
         .map(|mut tool| {
             let ended = run(&mut tool, "");
             assert_ne!(ended.code, Some(0));
-            ended.stderr.contains("hsmd run")
+            ended.stderr.contains("hsmd start")
         })
     };
     assert_eq!(advises(), [true; 4]);
@@ -109,12 +109,16 @@ fn an_unreadable_ca_file_is_the_only_cause_that_the_cli_gives() {
     fs::create_dir(&ca_file).unwrap();
     let stopped = list().with_code(1);
     assert!(stopped.stdout.contains("Connection refused"), "{}", stopped.stdout);
-    assert!(stopped.stderr.contains("hsmd run"), "{}", stopped.stderr);
+    assert!(stopped.stderr.contains("hsmd start"), "{}", stopped.stderr);
 
     let _daemon = cluster.run();
     let running = list().with_code(1);
     assert!(running.stdout.contains("ca.crt: not a file"), "{}", running.stdout);
-    assert!(!running.stderr.contains("hsmd run") && !running.stderr.contains("Tried"), "{}", running.stderr);
+    assert!(
+        !running.stderr.contains("hsmd start") && !running.stderr.contains("Tried"),
+        "{}",
+        running.stderr
+    );
 
     fs::remove_dir(&ca_file).unwrap();
     fs::copy(cluster.path("customerCA.crt"), &ca_file).unwrap();
