@@ -47,6 +47,6 @@ jobs:
       - run: |
           hsmd cluster init /tmp/cluster --nodes 3 --host 127.0.0.1 --port 22250
           hsmd start /tmp/cluster
-          cloudhsm_mgmt_util /tmp/cluster/cloudhsm_mgmt_util.cfg < examples/first_session.txt
+          cloudhsm_mgmt_util /tmp/cluster < examples/first_session.txt
           hsmd stop /tmp/cluster
       - run: cc -std=gnu17 -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib

@@ -12,6 +12,7 @@ use protocol::device::Member;
 use super::error::HsmdError;
 use super::print;
 use crate::dev::temporary_sockets;
+use crate::programs::cloudhsm_mgmt_util;
 use crate::sanitize::shell_argument;
 
 /// The users that new HSMs start with.
@@ -40,11 +41,10 @@ impl Users {
 
 /// Prints how to start a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
-    let config = dir.join(CONFIG);
     let pkcs11_config = dir.join(PKCS11_CONFIG);
     let mut steps = format!("{action} {}\nNext: hsmd start {}\n", dir.display(), shell_argument(dir));
-    if config.exists() {
-        steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", shell_argument(config)));
+    if dir.join(CONFIG).exists() {
+        steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", console_argument(dir)));
     }
     steps.push_str(match users {
         Users::New => {
@@ -71,13 +71,13 @@ pub(super) fn print_clone_steps(source: &Path, clone: &Path, members: &[Member])
         // The configuration in the directory of a cluster of `hsmd exec` lacks the ports on which its HSMs listen.
         "\"$CLOUDHSM_CONSOLE_CONFIG\"".to_owned()
     } else {
-        console_config_of(source).map_or_else(|| "SOURCE_CONFIG".to_owned(), shell_argument)
+        configured_directory(source).map_or_else(|| "SOURCE_CONFIG".to_owned(), |dir| console_argument(&dir))
     };
 
     print(&format!(
         "The clone's HSMs:\n{hsms}\
          While both clusters run:  cloudhsm_mgmt_util {source_config} {}\n",
-        shell_argument(clone.join(CONFIG))
+        console_argument(clone)
     ))
 }
 
@@ -103,18 +103,26 @@ fn describe_members(members: &[Member]) -> String {
     members.iter().map(describe).collect()
 }
 
-/// Returns the console's configuration for the directory of a cluster or of an HSM, if there is one.
-fn console_config_of(dir: &Path) -> Option<PathBuf> {
+/// Quotes a cluster's directory for the console's command line. The console would take a directory such as `check` for
+/// its subcommand, so that one becomes `./check`.
+fn console_argument(dir: &Path) -> String {
+    let is_subcommand =
+        dir.as_os_str() == "help" || cloudhsm_mgmt_util::command().find_subcommand(dir).is_some();
+    if is_subcommand { shell_argument(Path::new(".").join(dir)) } else { shell_argument(dir) }
+}
+
+/// Returns the directory that has the console's configuration for a cluster or an HSM, if there is one.
+fn configured_directory(dir: &Path) -> Option<PathBuf> {
     if dir.join(CONFIG).exists() {
-        return Some(dir.join(CONFIG));
+        return Some(dir.to_owned());
     }
 
     // A member's configuration is in its cluster's directory. But the HSM may have been moved to another cluster's.
-    let path = dir.canonicalize().ok()?.with_file_name(CONFIG);
-    let config = Config::load(&path).ok()?;
+    let cluster = dir.canonicalize().ok()?.parent()?.to_owned();
+    let config = Config::load(&cluster.join(CONFIG)).ok()?;
     let is_listed =
         |member: &Member| config.servers().any(|server| server.is_at(&member.hostname, member.port));
-    read_settings(dir).ok()?.members.iter().any(is_listed).then_some(path)
+    read_settings(dir).ok()?.members.iter().any(is_listed).then_some(cluster)
 }
 
 /// Prints the next step for a new member.

@@ -160,5 +160,5 @@ fn the_next_steps_quote_a_directory_for_the_shell() {
     let home = tempfile::tempdir().unwrap();
     let mut init = hsmd(&["cluster", "init", "--nodes", "1", "--dir", "my hsms"]);
     let steps = run(init.current_dir(home.path()), "").with_code(0).stdout;
-    assert!(steps.contains("Next: hsmd start 'my hsms'\nand:  cloudhsm_mgmt_util 'my hsms/"), "{steps}");
+    assert!(steps.contains("Next: hsmd start 'my hsms'\nand:  cloudhsm_mgmt_util 'my hsms'\n"), "{steps}");
 }

@@ -8,7 +8,7 @@ use std::os::unix::net::UnixDatagram;
 use rustix::process::{Pid, geteuid, getsid};
 use serde_json::Value;
 use testutils::background::BackgroundDaemons;
-use testutils::cluster::Cluster;
+use testutils::cluster::{Cluster, listed_users, unused_net};
 use testutils::process::{
     PROMPT, Process, console, hsmd, program_path, quoted, send_signal, utf8, wait_until,
 };
@@ -55,6 +55,21 @@ fn each_hsm_gets_its_own_process_and_only_stopped_hsms_are_started() {
     assert_eq!((started.stdout, started.stderr), (expected, String::new()));
     let running = cluster.background().ids();
     assert!(running.len() == 2 && running.contains(&first) && running.contains(&last), "{running:?}");
+}
+
+#[test]
+fn the_printed_steps_reach_a_new_cluster_even_if_it_has_the_name_of_a_subcommand() {
+    let home = Cluster::new(1);
+    for (name, argument) in [("prod", "prod"), ("check", "./check"), ("help", "./help")] {
+        let (net, port) = unused_net();
+        let init = format!("hsmd cluster init --dir {name} --nodes 2 --net {net}.0 --port {port}");
+        let steps = beside(&home, &init).with_code(0).stdout;
+
+        let commands = [between(&steps, "Next: ", "\n"), between(&steps, "and:  ", "\n")];
+        assert_eq!(commands, [format!("hsmd start {name}"), format!("cloudhsm_mgmt_util {argument}")]);
+        let session = beside(&home, &format!("{} -c listUsers", commands.join("; "))).with_code(0).stdout;
+        assert_eq!(listed_users(&session).len(), 2, "{session}");
+    }
 }
 
 #[test]
