@@ -4,6 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use testutils::background::BackgroundDaemons;
 use testutils::cluster::{Cluster, listed_users, unused_net};
 use testutils::environment::clean_command;
 use testutils::needs;
@@ -62,8 +63,8 @@ fn cluster_init_prints_the_steps_to_a_first_session() {
     assert_eq!(applications, variable);
     let config = open.strip_prefix("cloudhsm_mgmt_util ").unwrap();
     let serve: Vec<&str> = serve.split(' ').collect();
-    let daemon = Process::start(&mut hsmd(&serve[1..]));
-    daemon.wait_until_ready();
+    let _daemons = BackgroundDaemons::below(home.path());
+    run(&mut hsmd(&serve[1..]), "").with_code(0);
     let commands = format!("{log_in}\n{}\ny\n", activate.replace("<new password>", "officer123"));
     let output = run(&mut console(&[config]), &commands).with_code(0).stdout;
     assert!(output.contains("changePswd success on server 0"), "{output}");

@@ -7,7 +7,7 @@ use std::{env, fs};
 use testutils::cluster::{Cluster, edit_servers};
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::process::{Exited, Process, cli, console, hsmd, kmu, program_path, run, utf8};
+use testutils::process::{Exited, cli, console, hsmd, kmu, program_path, run, utf8};
 
 const USERS: &str = "#! setup createUser CU alice crypto123\n";
 
@@ -153,10 +153,9 @@ fn stopped_hsms_are_started_by_the_first_advice_of_every_tool() {
         console(&[utf8(&config)]),
     ] {
         advice = run(&mut tool, "").stderr;
-        let start = format!("exec {}", between(&advice, "`", "`"));
-        let daemon = Process::start(shell(&start, Path::new("/")).env("RUST_LOG", "info"));
-        daemon.wait_until_ready();
+        run(&mut shell(between(&advice, "`", "`"), Path::new("/")), "").with_code(0);
         assert_eq!(run(&mut tool, "").with_code(0).stderr, "");
+        run(&mut hsmd(&["stop", utf8(&cluster.path(""))]), "").with_code(0);
     }
     let _daemon = cluster.run();
     let update = between(&advice, "out of date, `", "`").replace("<address of an HSM>", &cluster.address(0));

@@ -108,7 +108,7 @@ fn the_first_configure_of_a_source_build_leads_to_a_working_console() {
     let by_hand = format!("{client_file}; {console_file}; cp DIR/customerCA.crt {ca_directory}");
     for advised in [install, &by_hand] {
         let output = isolated(&format!(
-            "{create}; {start} & trap \"kill $!\" EXIT; hsmd wait DIR\n{advised}\nconfigure --cmu 127.0.1.1\n\
+            "{create}; trap 'hsmd stop DIR' EXIT; {start}\n{advised}\nconfigure --cmu 127.0.1.1\n\
              cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'"
         ));
         assert_eq!(output.stdout.matches("loginHSM success").count(), 3, "{}", output.stdout);
