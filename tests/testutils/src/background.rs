@@ -27,8 +27,7 @@ impl BackgroundDaemons {
     fn includes(&self, id: u32) -> bool {
         let line = fs::read(format!("/proc/{id}/cmdline")).unwrap_or_default();
         let mut words = line.split(|byte| *byte == 0).map(OsStr::from_bytes);
-        line.starts_with(b"hsmd\0run\0--child-of-start\0")
-            && words.any(|word| Path::new(word).starts_with(&self.0))
+        words.any(|word| word == "--child-of-start") && words.any(|word| Path::new(word).starts_with(&self.0))
     }
 }
 
