@@ -87,7 +87,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("/opt/cloudhsm/bin/hsmd cluster init /var/lib/hsmd", "packaging/try-installed runs it"),
     ("systemctl enable --now hsmd", "packaging/try-installed runs it"),
     ("systemctl stop hsmd", "changes the machine"),
-    ("mv /var/lib/private/hsmd /var/lib/private/hsmd.old", "changes the machine"),
+    ("mv --no-target-directory /var/lib/private/hsmd /var/lib/private/hsmd.old", "changes the machine"),
     (
         "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd /root/first.backup",
         "tests/binaries/daemon/restore.rs restores through such a link",

@@ -11,11 +11,13 @@ use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 
 use clap::{Arg, ArgAction, ArgMatches};
 use files::os_error_text;
 use hsmd::storage::log_file::{LOG_FILE, open_log_file};
 use rustix::stdio::{dup2_stderr, dup2_stdout};
+use signal_hook::consts::SIGXFSZ;
 
 use super::LOG_TARGET;
 use crate::console::Stream;
@@ -37,12 +39,19 @@ pub(super) struct Spawned {
 ///
 /// Fails if the child cannot be started, or ends without reporting an error.
 pub(super) fn spawn(hsm: &Path, log_format: &str) -> io::Result<Spawned> {
+    // The child leaves the working directory, so it needs a path from the root.
+    let directory = hsm.canonicalize().map_err(|error| {
+        let cause = os_error_text(&error);
+        io::Error::other(format!(
+            "its absolute path cannot be followed ({cause}); `hsmd run` does not need that path"
+        ))
+    })?;
     let (mut pipe, child_output) = io::pipe()?;
     let mut child = Command::new(env::current_exe()?)
         // The executable holds several programs, and chooses one by this name.
         .arg0("hsmd")
         .args(["run", &format!("--{OPTION}"), "--log-format", log_format])
-        .arg(hsm.canonicalize()?)
+        .arg(directory)
         .current_dir("/")
         // If the caller is a systemd service, the child must not report that service as ready or as stopping.
         .env_remove("NOTIFY_SOCKET")
@@ -90,6 +99,8 @@ pub(super) fn detach(hsm: &Path) -> io::Result<()> {
         let _ = nix::unistd::close(descriptor);
     }
 
+    // If the log reaches the limit of `ulimit -f`, its writes are to fail, and not to kill the HSM.
+    signal_hook::flag::register(SIGXFSZ, Arc::default())?;
     match open_log_file(hsm) {
         Ok(log) => dup2_stderr(log)?,
         Err(error) => tracing::warn!(

@@ -43,23 +43,22 @@ pub(super) enum HsmdError {
     NoBackup,
     #[error(
         "{}: not restored, because the cluster there may have later keys, audit logs and the CA's private key\n\
-         To replace that cluster, stop it with `hsmd stop {}`, and then run:\n{commands}",
-        dir.display(),
-        shell_argument(dir)
+         To replace that cluster, stop it with `{stop_command}`, and then run:\n{commands}",
+        dir.display()
     )]
-    ClusterInTheWay { dir: PathBuf, commands: String },
+    ClusterInTheWay { dir: PathBuf, stop_command: String, commands: String },
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     #[error("not started: {}", .0.join(", "))]
     NotStarted(Vec<String>),
     #[error(
         "{}: not stopped, because one process serves all HSMs of its cluster\n\
-         To stop them all, run `hsmd stop {cluster}`. After that, `hsmd start {cluster}` gives each HSM its own process.",
+         To stop them all, {remedy}.",
         hsm.display()
     )]
-    SharedProcess { hsm: PathBuf, cluster: String },
+    SharedProcess { hsm: PathBuf, remedy: String },
     #[error("{}: still running, because it is not a member of this cluster; to stop it, run `hsmd stop {}`", .0.display(), shell_argument(.0))]
-    NoMember(PathBuf),
+    NotAMember(PathBuf),
     #[error("{path}: still running after {1} s, or started again meanwhile", path = .0.display())]
     StillRunning(PathBuf, u64),
     /// The errors of a command that has gone on after each of them. They are reported one by one.

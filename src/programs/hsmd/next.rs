@@ -42,7 +42,7 @@ impl Users {
 /// Prints how to start a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
     let pkcs11_config = dir.join(PKCS11_CONFIG);
-    let mut steps = format!("{action} {}\nNext: hsmd start {}\n", dir.display(), shell_argument(dir));
+    let mut steps = format!("{action} {}\nNext: {}\n", dir.display(), control_command("start", dir));
     if dir.join(CONFIG).exists() {
         steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", console_argument(dir)));
     }
@@ -62,6 +62,27 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         ));
     }
     print(&steps)
+}
+
+/// Returns the command that starts or stops the cluster in a directory. `verb` is `start` or `stop`.
+///
+/// The packages have a systemd unit for one directory. HSMs that `hsmd start` ran there would keep that unit from
+/// starting.
+pub(super) fn control_command(verb: &str, dir: &Path) -> String {
+    const UNIT_FILES: [&str; 2] =
+        ["/usr/lib/systemd/system/hsmd.service", "/lib/systemd/system/hsmd.service"];
+    const UNIT_DIRECTORY: &str = "/var/lib/hsmd";
+    // This directory exists only while systemd manages the machine.
+    const RUNNING_SYSTEMD: &str = "/run/systemd/system";
+
+    let has_unit =
+        Path::new(RUNNING_SYSTEMD).exists() && UNIT_FILES.iter().any(|file| Path::new(file).exists());
+    let is_of_unit = |unit: PathBuf| dir.canonicalize().is_ok_and(|dir| dir == unit);
+    if has_unit && Path::new(UNIT_DIRECTORY).canonicalize().is_ok_and(is_of_unit) {
+        format!("systemctl {verb} hsmd")
+    } else {
+        format!("hsmd {verb} {}", shell_argument(dir))
+    }
 }
 
 /// Prints where a new clone's HSMs are, and how to use them together with the source.

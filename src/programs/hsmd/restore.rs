@@ -75,6 +75,10 @@ impl RestoreArguments {
         if let Some(first_node) = self.first_node {
             commands.push_str(&format!(" --first-node {first_node}"));
         }
-        HsmdError::ClusterInTheWay { dir: self.dir.clone(), commands }
+        HsmdError::ClusterInTheWay {
+            dir: self.dir.clone(),
+            stop_command: next::control_command("stop", &self.dir),
+            commands,
+        }
     }
 }

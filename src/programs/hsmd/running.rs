@@ -12,7 +12,7 @@ use files::os_error_text;
 use hsmd::serving::control::{self, ControlRequest};
 use hsmd::serving::daemon::DaemonInfo;
 use hsmd::serving::socket::is_served;
-use hsmd::storage::directory::STORE;
+use hsmd::storage::directory::{KEY, STORE};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -20,15 +20,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A daemon of an earlier release closes the connection without a response. So does a daemon that has just begun to
-/// stop, but its socket vanishes long before this many requests have been sent.
+/// stop, but its socket vanishes long before this many requests have been sent, which takes at least two seconds.
 const MAX_UNANSWERED: u32 = 200;
 
 /// The reason why an HSM can be neither started nor stopped.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ControlError {
     #[error(
-        "{}: served by `hsmd service`, `hsmd exec` or a console's --dev-dir, which starts and stops its HSMs itself; \
-         they stop when that program ends",
+        "{}: served by `hsmd service`, `hsmd exec` or a console's --dev-dir; such a program controls its own HSMs, and \
+         they stop when it ends",
         .0.display()
     )]
     InOtherProgram(PathBuf),
@@ -60,6 +60,7 @@ pub(super) fn find_daemon(hsm: &Path) -> Result<Option<DaemonInfo>, ControlError
             Ok(None) if !is_locked(hsm) => return Ok(None),
             Ok(None) if Instant::now() > deadline => return Err(ControlError::Locked(hsm.to_owned())),
             Ok(None) => {}
+            Err(error) if is_stopped_despite(&error, hsm) => return Ok(None),
             Err(error) if error.kind() != io::ErrorKind::InvalidData => {
                 return Err(ControlError::Unreachable(hsm.to_owned(), error));
             }
@@ -74,7 +75,7 @@ pub(super) fn find_daemon(hsm: &Path) -> Result<Option<DaemonInfo>, ControlError
 
 /// Waits until an HSM has neither a socket nor a locked store. Returns `false` if the deadline passes first.
 pub(super) fn wait_until_stopped(hsm: &Path, deadline: Instant) -> bool {
-    while is_served(hsm).unwrap_or(true) || is_locked(hsm) {
+    while is_served(hsm).unwrap_or_else(|error| !is_stopped_despite(&error, hsm)) || is_locked(hsm) {
         if Instant::now() > deadline {
             return false;
         }
@@ -83,11 +84,47 @@ pub(super) fn wait_until_stopped(hsm: &Path, deadline: Instant) -> bool {
     true
 }
 
+/// Waits until no other `hsmd start` is starting this HSM, and keeps later ones waiting until the result is dropped.
+/// Returns `None` if the wait takes too long, or the file system has no locks.
+///
+/// If two starts each made a process, the second process would wait for the store. It would then bring the HSM back
+/// right after a `hsmd stop`.
+pub(super) fn take_turn_to_start(hsm: &Path) -> Option<File> {
+    // The lock is on a file that nothing else locks. The HSM locks its store, and the caller may have locked its directory.
+    let file = open_regular(&hsm.join(KEY))?;
+    let deadline = Instant::now() + LOCK_TIMEOUT;
+    loop {
+        match file.try_lock() {
+            Ok(()) => return Some(file),
+            Err(TryLockError::WouldBlock) if Instant::now() < deadline => thread::sleep(POLL_INTERVAL),
+            Err(_) => return None,
+        }
+    }
+}
+
+/// Returns whether an HSM is stopped although this error has kept its socket from being tried. For example, a killed
+/// daemon of root leaves a socket to which the HSM's owner cannot connect.
+fn is_stopped_despite(error: &io::Error, hsm: &Path) -> bool {
+    match error.kind() {
+        io::ErrorKind::NotADirectory => true,
+        io::ErrorKind::PermissionDenied => matches!(probe_store_lock(hsm), Some(Ok(()))),
+        _ => false,
+    }
+}
+
 fn is_locked(hsm: &Path) -> bool {
+    matches!(probe_store_lock(hsm), Some(Err(TryLockError::WouldBlock)))
+}
+
+/// Tries to lock an HSM's store for a moment. Returns `None` if the store cannot be opened.
+fn probe_store_lock(hsm: &Path) -> Option<Result<(), TryLockError>> {
     // The lock is shared, so that two commands that ask at once do not take each other for the HSM.
-    let is_taken = |store: File| matches!(store.try_lock_shared(), Err(TryLockError::WouldBlock));
-    let store = hsm.join(STORE);
-    store.is_file() && File::open(store).is_ok_and(is_taken)
+    open_regular(&hsm.join(STORE)).map(|store| store.try_lock_shared())
+}
+
+/// Opens a file to lock it. Opening a named pipe would block, so anything but a regular file gives `None`.
+fn open_regular(path: &Path) -> Option<File> {
+    if path.is_file() { File::open(path).ok() } else { None }
 }
 
 /// Calls `work` for all HSMs at once, so that an HSM that does not respond delays no other. Keeps their order.

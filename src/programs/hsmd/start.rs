@@ -10,7 +10,7 @@ use super::detach::{self, Spawned};
 use super::error::HsmdError;
 use super::log::{LogFormat, report};
 use super::print;
-use super::running::{find_daemon, in_parallel};
+use super::running::{find_daemon, in_parallel, take_turn_to_start};
 use crate::console::Stream;
 
 pub(super) const DETAILS: &str = "\
@@ -60,13 +60,15 @@ fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> 
         Ok(_) | Err(MemberDefect::UnreadableSettings(_)) => {}
         Err(defect) => return Err(defect.into()),
     }
+
+    let _turn = take_turn_to_start(&hsm);
     if let Some(daemon) = find_daemon(&hsm)? {
         return Ok(Outcome::AlreadyRunning(daemon));
     }
 
     let Spawned { messages, process_id } = detach::spawn(&hsm, format.name())
         .map_err(|cause| HsmdError::Spawn { program: hsm.display().to_string(), cause })?;
-    // If two starts race, the process that comes second fails, because the first has locked the store.
+    // The process may have failed because a `hsmd run` has locked the store meanwhile.
     if process_id.is_none()
         && let Ok(Some(daemon)) = find_daemon(&hsm)
     {

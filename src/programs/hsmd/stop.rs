@@ -17,7 +17,7 @@ use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped}
 
 pub(super) const DETAILS: &str = "\
 The HSMs finish the requests that they have received.
-The exit code is 0 if nothing in DIR runs afterwards, and otherwise 1.";
+The exit code is 0 if none of DIR's HSMs runs afterwards, and otherwise 1.";
 
 /// How long the HSMs may take to close their stores.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -30,20 +30,20 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
     // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
     let daemons = in_parallel(&hsms, |hsm| find_daemon(hsm));
     let mut errors = Vec::new();
-    let mut stopping = Vec::new();
+    let mut awaited = Vec::new();
     for (hsm, daemon) in hsms.iter().zip(daemons) {
         match daemon {
             Ok(Some(daemon)) => match check_scope(&daemon, hsm, dir, &members) {
                 Ok(()) => {
                     // The request fails if the daemon is stopping already. The wait below tells what has happened.
                     let _ = control::request::<bool>(hsm, &ControlRequest::StopDaemon(daemon));
-                    stopping.push((hsm, format!("Stopped {}\n", hsm.display())));
+                    awaited.push((hsm, format!("Stopped {}\n", hsm.display())));
                 }
                 Err(error) => errors.push(error),
             },
             Ok(None) if members.contains(hsm) => {
                 let state = if hsm.exists() { "already stopped" } else { "missing" };
-                stopping.push((hsm, format!("{} is {state}\n", hsm.display())));
+                awaited.push((hsm, format!("{} is {state}\n", hsm.display())));
             }
             Ok(None) => {}
             Err(error) => errors.push(error.into()),
@@ -52,7 +52,7 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 
     // Wait even for an HSM that was stopped: a daemon that was still starting its HSMs may have opened it since.
     let deadline = Instant::now() + TIMEOUT;
-    for (hsm, line) in stopping {
+    for (hsm, line) in awaited {
         if wait_until_stopped(hsm, deadline) {
             errors.extend(print(&line).err());
         } else {
@@ -85,23 +85,36 @@ fn belongs_to_service(dir: &Path) -> bool {
     is_served(dir).unwrap_or_default() || subdirectories_with_store(dir).iter().any(is_in_other_program)
 }
 
+/// Returns the subdirectories that have an HSM. A link does not count, because it leads to a member, or out of `dir`.
 fn subdirectories_with_store(dir: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
-    paths.filter(|path| path.join(STORE).exists()).collect()
+    paths.filter(|path| !path.is_symlink() && path.join(STORE).exists()).collect()
 }
 
 /// Fails if stopping the daemon of `hsm` would stop anything that the user has not named with `dir`.
 fn check_scope(daemon: &DaemonInfo, hsm: &Path, dir: &Path, members: &[PathBuf]) -> Result<(), HsmdError> {
-    if daemon.serves_directory(dir) {
+    if daemon.was_started_on(dir) {
         return Ok(());
     }
 
     if daemon.hsm_count() > 1 {
         // The cluster's directory is the HSM's parent, unless the HSM has been moved. Prefer the user's spelling.
         let parents = [hsm.parent().map(Path::to_owned), hsm.join("..").canonicalize().ok()];
-        let cluster = parents.into_iter().flatten().find(|parent| daemon.serves_directory(parent));
-        let cluster = cluster.map_or_else(|| "CLUSTER_DIR".to_owned(), shell_argument);
-        return Err(HsmdError::SharedProcess { hsm: hsm.to_owned(), cluster });
+        let cluster = parents.into_iter().flatten().find(|parent| daemon.was_started_on(parent));
+        let remedy = match (cluster.map(shell_argument), daemon.process_id()) {
+            (Some(cluster), _) => format!(
+                "run `hsmd stop {cluster}`. After that, `hsmd start {cluster}` gives each HSM its own process"
+            ),
+            (None, Some(id)) => {
+                format!("run `kill {id}`, because this HSM has left that cluster's directory")
+            }
+            (None, None) => "end that process in its own container".to_owned(),
+        };
+        return Err(HsmdError::SharedProcess { hsm: hsm.to_owned(), remedy });
     }
-    if members.iter().any(|member| member == hsm) { Ok(()) } else { Err(HsmdError::NoMember(hsm.to_owned())) }
+    if members.iter().any(|member| member == hsm) {
+        Ok(())
+    } else {
+        Err(HsmdError::NotAMember(hsm.to_owned()))
+    }
 }

@@ -39,7 +39,7 @@ fn an_empty_directory_that_cannot_be_replaced_gets_its_cause_and_a_subdirectory(
     // In the second namespace, the user is not root, so the permissions apply.
     for (prepare, directory, cause) in [
         ("mount -t tmpfs tmpfs up/empty", "up/empty", "it is a mount point"),
-        ("cd up/empty", ".", "the path has no name for it"),
+        ("cd up/empty", ".", "the path is only a dot"),
         ("ln -s up/empty link", "link", "the path is a symbolic link"),
         ("ln -s up/empty link", "link/", "the path is a symbolic link"),
         ("chmod 555 up", "up/empty", "its parent does not allow that (Permission denied"),

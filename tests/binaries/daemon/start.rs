@@ -9,6 +9,7 @@ use rustix::process::{Pid, geteuid, getsid};
 use serde_json::Value;
 use testutils::background::BackgroundDaemons;
 use testutils::cluster::{Cluster, listed_users, unused_net};
+use testutils::needs;
 use testutils::process::{
     PROMPT, Process, console, hsmd, program_path, quoted, send_signal, utf8, wait_until,
 };
@@ -230,6 +231,7 @@ fn a_log_that_is_a_link_or_no_file_is_not_written_and_prevents_no_start() {
     let warnings = beside(&cluster, line).with_code(0).stderr;
 
     assert_eq!(warnings.matches("this HSM runs without a log").count(), 4, "{warnings}");
+    assert!(warnings.contains("hsm0/hsmd.log: a symbolic link;"), "{warnings}");
     assert!((0..4).all(|node| listens(&cluster, node)));
     assert_eq!(fs::read_to_string(target).unwrap(), "kept");
 }
@@ -278,4 +280,59 @@ fn a_test_leaves_no_daemon_behind() {
     drop(cluster);
 
     wait_until(|| daemons.ids().is_empty());
+}
+
+#[test]
+fn racing_starts_make_only_one_process() {
+    let cluster = Cluster::new(1);
+    let race = "for turn in 1 2 3 4; do hsmd start cluster & done; wait; hsmd stop cluster";
+
+    let printed = beside(&cluster, &format!("for round in 1 2 3; do {race}; done")).with_code(0).stdout;
+
+    assert_eq!(printed.matches("already running").count(), 9, "{printed}");
+    // A second process would have waited for the store, and could have brought the HSM back after the stop.
+    assert!(!log(&cluster).contains("in use"), "{}", log(&cluster));
+}
+
+#[test]
+fn a_log_beyond_the_limit_on_file_sizes_prevents_no_start() {
+    let cluster = Cluster::new(1);
+    beside(&cluster, "truncate -s 1G cluster/hsm0/hsmd.log; ulimit -f 500000; hsmd start cluster")
+        .with_code(0);
+    assert!(listens(&cluster, 0));
+}
+
+#[test]
+fn a_stale_socket_that_the_owner_may_not_use_prevents_neither_stop_nor_start() {
+    needs!("unshare");
+    let cluster = Cluster::new(1);
+    cluster.run().kill();
+
+    // In a user namespace of its own, even root is subject to the permissions.
+    let line = "find cluster/hsm0 -type s -exec chmod 0 {} +
+        for verb in stop start; do unshare --user hsmd $verb cluster; done";
+    let printed = beside(&cluster, line).with_code(0).stdout;
+
+    assert!(printed.contains("already stopped") && listens(&cluster, 0), "{printed}");
+}
+
+#[test]
+fn the_cluster_of_the_systemd_unit_is_started_and_stopped_with_systemctl() {
+    needs!("unshare");
+    let home = Cluster::new(1);
+    let script = format!(
+        "mkdir -p unit/systemd/system; touch unit/systemd/system/hsmd.service
+         mount -t tmpfs tmpfs /var/lib; mount -t tmpfs tmpfs /run; mount --bind unit/systemd /lib/systemd
+         hsmd cluster init /var/lib/private/hsmd --net {}.0; ln -s private/hsmd /var/lib/hsmd
+         hsmd backup /var/lib/hsmd backup; mkdir -p /run/systemd/system
+         hsmd restore /var/lib/hsmd backup 2>&1 | tee refusal; tail -n 2 refusal | sh -e; hsmd restore other backup",
+        unused_net().0
+    );
+
+    let printed =
+        beside(&home, &format!("unshare --map-root-user --mount sh -ec '{script}'")).with_code(0).stdout;
+
+    let steps: Vec<_> = printed.lines().filter_map(|line| line.strip_prefix("Next: ")).collect();
+    assert_eq!(steps, ["hsmd start /var/lib/private/hsmd", "systemctl start hsmd", "hsmd start other"]);
+    assert!(printed.contains("stop it with `systemctl stop hsmd`"), "{printed}");
 }

@@ -257,3 +257,25 @@ fn no_fault_keeps_an_hsm_from_stopping() {
 
     wait_until(|| cluster.background().ids().is_empty());
 }
+
+#[test]
+fn a_link_to_a_member_or_a_file_in_its_place_is_no_error() {
+    let cluster = Cluster::new(2);
+    let line = "hsmd start cluster/hsm0; ln -s hsm0 cluster/first; rm -r cluster/hsm1; touch cluster/hsm1";
+    beside(&cluster, line).with_code(0);
+
+    beside(&cluster, "hsmd stop cluster").with_code(0);
+
+    assert!(!listens(&cluster, 0));
+}
+
+#[test]
+fn the_advised_command_ends_a_process_whose_hsms_have_left_its_directory() {
+    let cluster = Cluster::new(2);
+    let daemon = cluster.run();
+
+    let log = beside(&cluster, "mkdir moved; mv cluster/* moved; hsmd stop moved").with_code(1).stderr;
+    beside(&cluster, between(&log, "`", "`")).with_code(0);
+
+    daemon.end().with_code(0);
+}

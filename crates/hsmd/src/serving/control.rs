@@ -49,8 +49,8 @@ pub enum ControlRequest {
     /// Asks which process serves the HSM. The response is an `Option<DaemonInfo>`, which is `None` if that process is
     /// not a [`Daemon`].
     DescribeDaemon,
-    /// Stops this daemon, with all of its HSMs, after the response has been sent. The response is `false`, and nothing
-    /// stops, if another process has taken over the HSM meanwhile.
+    /// Stops the described daemon, with all of its HSMs, after the response has been sent. The response is `false`, and
+    /// nothing stops, if another process has taken over the HSM meanwhile.
     StopDaemon(DaemonInfo),
 }
 

@@ -53,7 +53,7 @@ pub struct DaemonInfo {
 impl DaemonInfo {
     /// Returns whether this is the directory that `hsmd run` was given, even if it has been renamed since.
     #[must_use]
-    pub fn serves_directory(&self, directory: &Path) -> bool {
+    pub fn was_started_on(&self, directory: &Path) -> bool {
         self.directory.is_some() && self.directory == FileId::of(directory)
     }
 

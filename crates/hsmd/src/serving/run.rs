@@ -311,7 +311,7 @@ fn serve_control_socket(
 ) -> Option<task::JoinHandle<()>> {
     // This can fail, for example because socket paths are limited to about 100 bytes. The HSM serves anyway.
     let control = Control::listen(directory).inspect_err(|error| {
-        tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs");
+        tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs, and only a signal stops it");
     });
     Some(tokio::spawn(control.ok()?.with_hsm(shared, daemon).serve(shared.engine.clone(), stop.clone())))
 }

@@ -38,7 +38,7 @@ impl<'p> EmptyDirectory<'p> {
             _ if access(self.path, Access::WRITE_OK).is_err() => return error,
             ErrorKind::ResourceBusy => "it is a mount point".to_owned(),
             ErrorKind::NotADirectory => "the path is a symbolic link".to_owned(),
-            ErrorKind::InvalidInput => "the path has no name for it".to_owned(),
+            ErrorKind::InvalidInput => "the path is only a dot".to_owned(),
             ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
                 format!("its parent does not allow that ({})", os_error_text(&error))
             }

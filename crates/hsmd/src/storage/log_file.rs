@@ -6,6 +6,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 use rustix::fs::{Mode, OFlags, open};
+use rustix::io::Errno;
 
 use super::ownership::HsmOwner;
 
@@ -26,7 +27,10 @@ pub fn open_log_file(hsm: &Path) -> io::Result<File> {
         | OFlags::NOFOLLOW
         | OFlags::NONBLOCK
         | OFlags::CLOEXEC;
-    let log = File::from(open(hsm.join(LOG_FILE), flags, Mode::RUSR | Mode::WUSR)?);
+    let log = match open(hsm.join(LOG_FILE), flags, Mode::RUSR | Mode::WUSR) {
+        Err(Errno::LOOP) => return Err(io::Error::other("a symbolic link")),
+        opened => File::from(opened?),
+    };
     let metadata = log.metadata()?;
     if !metadata.is_file() || metadata.nlink() != 1 {
         return Err(io::Error::other("a hard link, or not a regular file"));
