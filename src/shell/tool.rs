@@ -119,6 +119,18 @@ impl Tool {
         }
     }
 
+    /// Returns whether a command deletes a key or a user. `line` must include the lines that continue the command.
+    pub(crate) fn is_deletion(self, line: &str) -> bool {
+        if self != Self::Cli {
+            return matches!(self.command(line), Some("deleteKey" | "deleteUser"));
+        }
+        // The parser finds the name even if an option divides it, as in `key --allow-unreachable delete`. But the
+        // parser names only valid commands, so an invalid deletion is recognized by its adjacent words.
+        let words: Vec<&str> = line.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
+        words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
+            || matches!(cli::command_name_in(line).as_str(), "key delete" | "user delete")
+    }
+
     /// Returns the function that replaces the passwords in this tool's lines with stars.
     pub(crate) fn redact(self) -> Redact {
         match self {

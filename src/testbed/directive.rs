@@ -95,6 +95,15 @@ impl<'a> Directive<'a> {
         matches!(self, Self::Tool(..) | Self::Clone(_) | Self::Options(_))
     }
 
+    /// Returns whether the directive deletes a key or a user, as `#! setup deleteKey -k 6` and
+    /// `#! server 0 lacks key 6` do.
+    pub(crate) fn deletes(&self) -> bool {
+        if let Self::Setup(line) = self {
+            return Tool::intended(line).is_some_and(|tool| tool.is_deletion(line));
+        }
+        matches!(self, Self::Fault(fault) if fault.what.removes_data())
+    }
+
     /// If the directive prepares the cluster or injects a fault, and so is for test clusters only, returns its name for
     /// a message.
     pub(crate) fn only_for_tests(&self) -> Option<&'static str> {
@@ -122,6 +131,16 @@ impl<'a> Directive<'a> {
     /// Returns whether a line is a directive that [begins a session](Self::begins_session).
     pub(crate) fn is_session_start(line: &str) -> bool {
         Directive::in_line(line).is_some_and(|directive| directive.begins_session())
+    }
+
+    /// Returns whether a line is a directive that [deletes](Self::deletes) a key or a user.
+    pub(crate) fn is_deletion(line: &str) -> bool {
+        Directive::in_line(line).is_some_and(|directive| directive.deletes())
+    }
+
+    /// Returns whether a line is `#! setup` or `#! next`, whose effect depends on the keys and users that exist.
+    pub(crate) fn is_setup(line: &str) -> bool {
+        matches!(Directive::in_line(line), Some(Directive::Setup(_) | Directive::Next(_)))
     }
 
     /// Returns the directive's fault or its chosen numbers, in the form in which

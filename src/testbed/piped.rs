@@ -5,12 +5,12 @@
 //! at once. One that needs a new session, such as `#! tool key_mgmt_util`, makes the listener end the current session
 //! and leave a [`Stop`]. The loop in [`Piped::run_sessions`] then starts the next session.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
-use crate::console::{self, Console, DirectiveSupport, MissingPassword};
+use crate::console::{self, Console, DirectiveSupport, MissingPassword, Safeguards};
 use crate::outcome::Effect;
 use crate::shell::{self, Event, OnError, Operator, SessionStatus, Shell, Tool, code};
 
@@ -46,6 +46,8 @@ struct Listener {
     was_cut_short: Cell<bool>,
     /// Tells a terminal that a directive has failed, so that the terminal drops the rest of a paste.
     has_failed: Rc<Cell<bool>>,
+    /// The value of [`Safeguards::left_out`].
+    left_out: Rc<OnceCell<String>>,
 }
 
 /// A tool, and the cluster that its session is for.
@@ -104,6 +106,7 @@ impl Piped {
             is_used: Cell::default(),
             was_cut_short: Cell::default(),
             has_failed: Rc::default(),
+            left_out: Rc::default(),
         });
 
         let weak = Rc::downgrade(&listener);
@@ -119,6 +122,11 @@ impl Piped {
                 complete: Rc::new(move |text| help::complete(text, servers())),
                 has_failed: Rc::clone(&listener.has_failed),
                 is_session_start: Directive::is_session_start,
+                safeguards: listener.testbed.is_lasting().then(|| Safeguards {
+                    is_deletion: Directive::is_deletion,
+                    is_setup: Directive::is_setup,
+                    left_out: Rc::clone(&listener.left_out),
+                }),
             });
         }
         Self(listener)
@@ -235,8 +243,9 @@ impl Listener {
     /// After `quit`, looks further down the script for a directive that begins another session, which `record` would
     /// run too.
     ///
-    /// This is done only on a test cluster. Elsewhere, `quit` is the end, because operators keep commands below it that
-    /// must not run. The search does not wait for input, so a pipe must send `quit` and the directive together.
+    /// This is done only on a cluster that accepts all directives. Elsewhere, `quit` is the end, because operators keep
+    /// commands below it that must not run. The search does not wait for input, so a pipe must send `quit` and the
+    /// directive together.
     fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
         if self.testbed.supports_directives() && console.ended_by().is_none() && !console.is_lost() {
             console.skip_to_directive(Directive::is_session_start);
@@ -276,6 +285,12 @@ impl Listener {
 
     /// Runs a directive, given the text after `#!`. Returns a [`Stop`] if the current session must end.
     fn run_directive(&self, text: &str) -> Result<Option<Stop>, TestbedError> {
+        // The command that was left out may be the export of a key, which the next session would delete. The error also
+        // keeps a later `-f` or `-c` from running, since that may rely on the session.
+        if let Some(place) = self.left_out.get() {
+            return Err(TestbedError::CommandLeftOut(place.clone()));
+        }
+
         let current = self.testbed.tool.get().unwrap_or(self.own_tool);
         // The program starts its first session before it reads any directive. Until that session is used, it can serve
         // as the new one that a directive asks for. Outside a test cluster, a used session can serve too.

@@ -146,6 +146,9 @@ pub(crate) enum FindingKind {
     DeletionBelowDifference(usize),
     #[error("this deletion did not run, because line {0} has failed; --accept-failures accepts that")]
     DeletionBelowFailure(usize),
+    /// `DeletionBelowFailure` as `record` reports it.
+    #[error("this deletion did not run, because line {0} has failed")]
+    UnrecordedDeletion(usize),
     #[error(
         "this deletion did not run, because it stands between a command and its output; move it below the output"
     )]

@@ -214,25 +214,7 @@ pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
 
 /// Returns whether a line of input deletes a key or a user. `typed` must include the lines that continue a command.
 pub(super) fn is_deletion(tool: Tool, typed: &str) -> bool {
-    if let Some(directive) = Directive::in_line(typed) {
-        return is_deleting_directive(&directive);
-    }
-    if tool != Tool::Cli {
-        return matches!(tool.command(typed), Some("deleteKey" | "deleteUser"));
-    }
-    // The parser finds the name even if an option divides it, as in `key --allow-unreachable delete`. But the parser
-    // names only valid commands, so an invalid deletion is recognized by its adjacent words.
-    let words: Vec<&str> = typed.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
-    words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
-        || matches!(cli::command_name_in(typed).as_str(), "key delete" | "user delete")
-}
-
-/// Returns whether a directive deletes a key or a user, as `#! setup deleteKey -k 6` and `#! server 0 lacks key 6` do.
-pub(super) fn is_deleting_directive(directive: &Directive<'_>) -> bool {
-    if let Directive::Setup(line) = directive {
-        return Tool::intended(line).is_some_and(|tool| is_deletion(tool, line));
-    }
-    matches!(directive, Directive::Fault(fault) if fault.what.removes_data())
+    Directive::in_line(typed).map_or_else(|| tool.is_deletion(typed), |directive| directive.deletes())
 }
 
 /// Returns whether a command only prints help.

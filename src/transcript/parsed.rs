@@ -4,8 +4,8 @@
 use protocol::Secret;
 
 use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deleting_directive, is_deletion,
-    is_password_prompt, is_spaced_comment, prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deletion, is_password_prompt,
+    is_spaced_comment, prompt_of,
 };
 use crate::shell::Tool;
 use crate::testbed::{Directive, Site};
@@ -131,7 +131,7 @@ impl ParsedLine {
     /// Returns whether this is a command or a directive that deletes a key or a user. `below` has the following lines,
     /// which may continue the command.
     pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
-        self.directive().as_ref().is_some_and(is_deleting_directive)
+        self.directive().is_some_and(|directive| directive.deletes())
             || self.whole_command(below).is_some_and(|(tool, typed)| is_deletion(tool, &typed))
     }
 

@@ -9,7 +9,7 @@ use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
-use super::line::{is_deleting_directive, is_deletion};
+use super::line::is_deletion;
 use super::markdown::{self, Page, Values};
 use super::parsed::{ClusterKind, ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
@@ -190,8 +190,7 @@ pub(crate) fn has_deletion(script: &str) -> bool {
     let lines: Vec<&str> = script.lines().collect();
     turns::sections(&lines).iter().any(|section| {
         let (tool, _) = section.target;
-        let mut leading_directives = section.lead().iter().filter_map(|line| Directive::in_line(line));
-        leading_directives.any(|directive| is_deleting_directive(&directive))
+        section.lead().iter().any(|line| Directive::is_deletion(line))
             || tool.whole_lines(&section.body()).any(|(_, line)| is_deletion(tool, &line))
     })
 }

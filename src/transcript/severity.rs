@@ -87,6 +87,7 @@ impl FindingKind {
             | Self::DeletionBelowDoubt(_)
             | Self::DeletionBelowDifference(_)
             | Self::DeletionBelowFailure(_)
+            | Self::UnrecordedDeletion(_)
             | Self::DeletionAboveOutput
             | Self::DeletionInLaterFile(_)
             | Self::WarnedAtRun

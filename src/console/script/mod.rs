@@ -5,6 +5,7 @@
 //! reads the remaining lines.
 
 mod carry_over;
+mod directives;
 mod file;
 mod input;
 mod output;
@@ -21,6 +22,7 @@ use super::line_rules::is_spaced_comment;
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
+use directives::Directives;
 use files::{AccessError, UnusualSpace, Utf8Reader};
 use input::Waiting;
 use output::Output;
@@ -78,13 +80,7 @@ pub struct Script<R, W> {
     on_comment: OnComment,
     /// Set once the directive listener has ended the session.
     is_halted: bool,
-    /// The `#!` directives before the next line. They take effect only when that line is consumed, because a prompt may
-    /// just peek at it.
-    directives: VecDeque<String>,
-    /// The directives that were found below `quit`, and begin another session once the current one has ended.
-    found_directives: VecDeque<String>,
-    /// On a test cluster, tells whether a directive begins another session.
-    is_session_start: Option<fn(&str) -> bool>,
+    directives: Directives,
 }
 
 /// The source of a script, as named in reports of failed lines.
@@ -136,9 +132,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             passwords: Passwords::default(),
             on_comment: Box::new(|_| true),
             is_halted: false,
-            directives: VecDeque::new(),
-            found_directives: VecDeque::new(),
-            is_session_start: None,
+            directives: Directives::default(),
         }
     }
 
@@ -169,8 +163,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: self.on_comment,
             is_halted: self.is_halted,
             directives: self.directives,
-            found_directives: self.found_directives,
-            is_session_start: self.is_session_start,
         }
     }
 
@@ -224,7 +216,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             match self.next(Waiting::Allowed) {
                 RawLine::Line(line) if !is_wanted(&line) => {
                     if is_directive(&line) {
-                        self.directives.push_back(line);
+                        self.directives.queued.push_back(line);
                     }
                 }
                 // A comment may be in any encoding, but an undecodable directive must be reported.
@@ -235,37 +227,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
         RawLine::End
     }
 
-    /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
-    /// one. That directive and those right above it are then in `found_directives`.
-    fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
-        for _ in 0..MAX_SKIPPED {
-            match self.next(Waiting::Never) {
-                RawLine::Line(line) if is_directive(&line) => {
-                    let is_found = is_wanted(&line);
-                    self.found_directives.push_back(line);
-                    if is_found {
-                        return true;
-                    }
-                }
-                RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
-                // The directives so far belong to this skipped line, and are skipped with it.
-                RawLine::Line(_) | RawLine::Rejected(..) => self.found_directives.clear(),
-                RawLine::End => break,
-            }
-        }
-        self.found_directives.clear();
-        false
-    }
-
-    /// Passes the queued directives to the listener, until one of them ends the session.
-    fn run_directives(&mut self) {
-        while !self.is_halted
-            && let Some(line) = self.directives.pop_front()
-        {
-            self.is_halted = !(self.on_comment)(&line);
-        }
-    }
-
     fn echo(&mut self, text: &str) {
         self.write(|output| output.echo(text));
     }
@@ -274,9 +235,14 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.write(|output| output.prompt(prompt));
     }
 
-    /// Runs the pending directives, then echoes the redacted line after its prompt.
+    /// Runs the directives above the line that a command's prompt has read, and then echoes that line.
+    fn echo_answer(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
+        self.run_directives_at_prompt(&read);
+        self.echo_line(read, redact)
+    }
+
+    /// Echoes the redacted line after its prompt. The directives above the line must have run.
     fn echo_line(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
-        self.run_directives();
         // If a directive has ended the session, the line is left for the next session.
         let read = match read {
             RawLine::Line(line) if self.is_halted => {
@@ -340,7 +306,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         let is_answer = |line: &str| !is_spaced_comment(line) && !is_directive(line);
         let read = self.next_line_after_prompt(prompt, is_answer);
         // Redact the answer, because the line may have been meant as a command with a password.
-        self.echo_line(read, self.redact)
+        self.echo_answer(read, self.redact)
     }
 
     fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
@@ -364,7 +330,7 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
                 self.pushed_back = Some(line);
                 None
             }
-            read => Some(self.echo_line(read, self.redact)),
+            read => Some(self.echo_answer(read, self.redact)),
         }
     }
 
@@ -436,15 +402,11 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
     }
 
     fn skip_to_directive(&mut self, is_wanted: fn(&str) -> bool) {
-        let was_found_earlier = !self.found_directives.is_empty();
-        if was_found_earlier || (self.echoed_by == EchoedBy::Console && self.find_directive(is_wanted)) {
-            self.directives.append(&mut self.found_directives);
-            self.run_directives();
-        }
+        self.run_next_directive(is_wanted);
     }
 
     fn support_directives(&mut self, support: DirectiveSupport) {
-        self.is_session_start = Some(support.is_session_start);
+        self.directives.support = Some(support);
     }
 
     fn on_comment(&mut self, listener: OnComment) {

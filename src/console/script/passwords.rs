@@ -124,7 +124,12 @@ impl<R: Read, W: Write> Script<R, W> {
         };
 
         let read = self.next_line_after_prompt(prompt, is_wanted);
-        self.run_directives();
+        // If a backslash has continued the last line, its command is waiting for this one.
+        if self.passwords.begun.is_some() {
+            self.run_directives_at_prompt(&read);
+        } else {
+            self.run_directives();
+        }
         read
     }
 
@@ -188,7 +193,7 @@ impl<R: Read, W: Write> Script<R, W> {
                     self.passwords.had_empty_password = true;
                 }
                 self.write_prompt(prompt_after);
-                return match self.echo_line(read, |_| String::new()) {
+                return match self.echo_answer(read, |_| String::new()) {
                     Input::Given(line) => Input::Given(Secret::new(line)),
                     Input::Interrupted => Input::Interrupted,
                     Input::Ended => {

@@ -124,7 +124,7 @@ impl<R: Read, W: Write> Script<R, W> {
             RawLine::Line(line) if self.is_in_file && self.is_quit(line) => {
                 // On a test cluster, the file may begin another session below `quit`. The `quit` then runs, as it would
                 // if the file ran alone.
-                if self.is_session_start.is_some_and(|is_start| self.find_directive(is_start)) {
+                if self.find_next_session() {
                     return false;
                 }
                 // A file without `quit` may exist only to set options for later sources, so only `quit` warns.

@@ -3,7 +3,7 @@
 //! A directive is a line that begins with `#!`, and instructs a test cluster instead of the tool, as in
 //! `#! server 1 is down`. The terminal passes it to a *listener*, which runs it.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
 
 use super::Terminal;
@@ -21,6 +21,19 @@ pub struct DirectiveSupport {
     pub has_failed: Rc<Cell<bool>>,
     /// Tells a script whether a line is a directive that begins another session.
     pub(crate) is_session_start: fn(&str) -> bool,
+    /// Set for a lasting cluster that accepts directives. A test cluster has nothing to lose.
+    pub(crate) safeguards: Option<Safeguards>,
+}
+
+/// What a script needs to keep a deletion from following a step that has not succeeded.
+pub(crate) struct Safeguards {
+    /// Tells whether a line is a directive that deletes a key or a user.
+    pub(crate) is_deletion: fn(&str) -> bool,
+    /// Tells whether a line is a directive that prepares keys or users, and so must not overtake a deletion.
+    pub(crate) is_setup: fn(&str) -> bool,
+    /// The place of a command that the script has skipped on its way from `quit` to another session, such as
+    /// `rotate.txt:4`. Once the script has set this, the listener refuses every directive.
+    pub(crate) left_out: Rc<OnceCell<String>>,
 }
 
 /// The terminal's state for directives.

@@ -35,6 +35,7 @@ mod typing;
 
 pub(crate) use detector::is_job_of_a_shell;
 pub use directives::DirectiveSupport;
+pub(crate) use directives::Safeguards;
 pub(crate) use hints::make_safe_for_expect;
 pub use history::history_file;
 pub use mode::TerminalMode;

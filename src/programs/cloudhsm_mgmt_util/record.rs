@@ -107,8 +107,8 @@ impl RecordArguments {
 
         let failures =
             played.failures.iter().map(|it| FindingKind::RecordedFailure(it.reason.clone()).at(it.number));
-        let findings: Vec<Finding> =
-            failures.chain(verdict::unplayed(&played)).chain(played.findings.clone()).collect();
+        let others = played.findings.iter().cloned().map(without_advice_for_check);
+        let findings: Vec<Finding> = failures.chain(verdict::unplayed(&played)).chain(others).collect();
         for line in case::lines(&name, &findings).lines() {
             console::report(line);
         }
@@ -127,9 +127,15 @@ impl RecordArguments {
         Recording { script: file, setup, directives: &directives, destination }.run(
             hsms,
             worker,
-            StopRule::Never,
+            StopRule::OnRequest,
         )
     }
+}
+
+/// Replaces the finding that advises `--accept-failures`, which only `check` has.
+fn without_advice_for_check(finding: Finding) -> Finding {
+    let FindingKind::DeletionBelowFailure(failed) = finding.kind else { return finding };
+    Finding { kind: FindingKind::UnrecordedDeletion(failed), ..finding }
 }
 
 /// Looks for passwords in the script, which the transcript would contain too. Fails for a configured cluster, and only

@@ -316,8 +316,12 @@ impl Evaluation {
                 self.findings.push(FindingKind::NoPlaceForFailure.at(command.number));
             }
             FailureKind::Regression
-        } else if !self.expects_output {
-            if self.form.shows_excerpts() { FailureKind::Expected } else { FailureKind::FirstRun }
+        } else if !self.expects_output && !self.form.shows_excerpts() {
+            FailureKind::FirstRun
+        } else if !self.expects_output && command.is_declined {
+            // A page without output can show a failure only by its answer. A prompt that the command has not reached,
+            // such as `Enter password:`, shows none.
+            FailureKind::Expected
         } else if differs && is_worse(&expected, &printed) {
             FailureKind::Regression
         } else {

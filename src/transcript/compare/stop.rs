@@ -22,6 +22,9 @@ pub(crate) enum StopRule {
     AtNewFailure,
     /// Stop as `AtNewFailure` does, and also after any other difference in the output, or a line that was not played.
     AtDifference,
+    /// The rule of `record`, which runs a script as a pipe does: `AtNewFailure` for a session with `--on-error stop`,
+    /// and `Never` for any other.
+    OnRequest,
 }
 
 impl StopRule {
@@ -30,9 +33,12 @@ impl StopRule {
         // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
         let stated = testbed.options(SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() });
         let on_command_line = testbed.environment.arguments.on_error;
+        let is_requested = [on_command_line, testbed.arguments().on_error].contains(&Some(OnError::Stop));
         match (on_command_line, stated.on_error) {
             _ if !testbed.is_lasting() => Self::Never,
             (Some(OnError::Continue), _) => Self::Never,
+            _ if self == Self::OnRequest && is_requested => Self::AtNewFailure,
+            _ if self == Self::OnRequest => Self::Never,
             (None, OnError::Continue) => self.despite_failures(),
             (Some(OnError::Stop), _) | (None, OnError::Stop) => self,
         }
@@ -46,7 +52,7 @@ impl StopRule {
     /// Returns the rule that applies instead if the file itself asks for `--on-error continue`.
     fn despite_failures(self) -> Self {
         match self {
-            Self::Never | Self::AtDifference => Self::Never,
+            Self::Never | Self::AtDifference | Self::OnRequest => Self::Never,
             Self::AtDoubtfulDeletion | Self::AtNewFailure => Self::AtDoubtfulDeletion,
         }
     }

@@ -13,7 +13,7 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::compare::whole::Change;
-use crate::transcript::finding::Finding;
+use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Mark};
 use crate::transcript::line::{AS_SCRIPT, directive};
@@ -63,7 +63,7 @@ pub fn replay_with<S: Stage>(
     mut session: impl FnMut(&mut Player<S>, (Tool, Option<Site>)) -> Result<(), String>,
 ) -> Result<Playback, String> {
     let player = RefCell::new(Player::of_transcript(transcript, strictness, stage));
-    let playback = sessions::run_turns(&player, &turns(transcript), testbed, |turn, _| {
+    let playback = sessions::run_turns(&player, &turns(transcript), testbed, StopRule::Never, |turn, _| {
         session(&mut player.borrow_mut(), turn.target).map_err(Finding::unusable)
     });
     playback.map_err(Finding::message)
@@ -105,7 +105,7 @@ pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
     mut stage: impl Stage,
-    stop_rule: StopRule,
+    mut stop_rule: StopRule,
     mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
@@ -139,6 +139,15 @@ pub(super) fn record_with(
         recorder.finish();
         if recorder.has_skipped_prompts.get() {
             has_skipped_prompts = true;
+        }
+        if stop_rule == StopRule::OnRequest && recorder.stop_rule == StopRule::Never {
+            let mut log = journal.log();
+            log.tolerated_commands = log.commands.len();
+            // Even a piped script, which goes on after a failure, deletes nothing below a command that `quit` has left
+            // out.
+            if log.findings.iter().any(|finding| matches!(finding.kind, FindingKind::BelowQuit(_))) {
+                stop_rule = StopRule::AtNewFailure;
+            }
         }
         check_directives()?;
     }

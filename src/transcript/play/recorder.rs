@@ -6,6 +6,7 @@
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::io::{self, Read, Sink};
+use std::mem;
 use std::rc::Rc;
 
 use crate::console::{
@@ -18,7 +19,7 @@ use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Command, Journal, Mark};
-use crate::transcript::line::{LineKind, is_command_input, is_deleting_directive, is_deletion, redacted};
+use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
 use protocol::Secret;
 
 /// Wraps a [`Script`], and records each line of input behind the prompt that took it.
@@ -39,12 +40,27 @@ pub(crate) struct Recorder<'a> {
     lines_read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
     lines_recorded: usize,
-    /// The place in the output at which a command prompt found no more lines. `finish` drops the output from there on.
+    /// The directives that are recorded, but wait until the current command has ended, with their line numbers.
+    postponed: Vec<(usize, String)>,
+    /// The place in the output at which a command prompt got no more lines. `finish` drops the output from there on.
     exhausted_at: Option<Mark>,
-    /// Whether the session has ended. After that, the only directive that runs is `#! file`, which shows a file.
-    has_ended: bool,
     journal: Journal,
 }
+
+/// What follows the lines that no prompt has taken. This decides when the directives among those lines run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Below {
+    /// A command, or the answer to a prompt. The directives run before that input takes effect.
+    Input,
+    /// A prompt that gets no answer, so that its command is likely to fail. A deletion waits for the result.
+    UnansweredPrompt,
+    /// The end of the session. The only directive that runs is `#! file`, which shows a file.
+    End,
+}
+
+/// The text by which a report names a line that the script has rejected. The line is not quoted, because it may be
+/// huge, and may contain a password.
+const REJECTED_LINE: &str = "a line that is too long, or is not text";
 
 /// A reader that returns at most one line for each call, so that `lines_read` tells how far the script has got.
 struct LineReader {
@@ -82,8 +98,8 @@ impl<'a> Recorder<'a> {
             stop_rule: StopRule::Never,
             lines_read,
             lines_recorded: 0,
+            postponed: Vec::new(),
             exhausted_at: None,
-            has_ended: false,
             journal,
         }
     }
@@ -91,10 +107,12 @@ impl<'a> Recorder<'a> {
     /// Records the lines after the last command.
     pub(crate) fn finish(&mut self) {
         self.journal.discard_last_prompt(self.exhausted_at.unwrap_or(self.journal.mark()));
-        self.has_ended = true;
+        for (number, line) in mem::take(&mut self.postponed) {
+            self.journal.log().not_played(number, redacted(&line));
+        }
         let explanation = self.command_below_quit();
         self.journal.log().findings.extend(explanation);
-        self.record_until(self.lines.len());
+        self.record_until(self.lines.len(), Below::End);
         self.journal.log().close(String::new(), 0);
     }
 
@@ -112,14 +130,17 @@ impl<'a> Recorder<'a> {
 
     /// Accounts for the lines before the index `until` that no prompt has taken. Comments are kept, and directives are
     /// run. Blank lines and unneeded answers such as `y` are dropped. Any other line is reported as not played.
-    fn record_until(&mut self, until: usize) {
+    fn record_until(&mut self, until: usize, below: Below) {
         let lines = self.lines.get(self.lines_recorded..until).unwrap_or_default();
         for (number, line) in (self.offset + self.lines_recorded + 1..).zip(lines) {
             let line = line.trim_start();
             let kind = LineKind::of(line);
-            if self.has_ended && kind == LineKind::Directive && !Directive::is_file(line) {
+            if below == Below::End && kind == LineKind::Directive && !Directive::is_file(line) {
                 self.journal.log().keep(line);
                 self.journal.log().not_played(number, redacted(line));
+            } else if self.must_wait(line, below) {
+                self.journal.log().keep(line);
+                self.postponed.push((number, line.to_owned()));
             } else if kind.is_comment_or_directive() {
                 record_comment(&self.journal, self.stop_rule, number, line, self.stage);
             } else if !line.is_empty() && !self.tool.is_answer()(line) {
@@ -129,29 +150,80 @@ impl<'a> Recorder<'a> {
         self.lines_recorded = self.lines_recorded.max(until);
     }
 
+    /// Returns whether a line is a directive that must wait for the result of the running command, as it would in a
+    /// piped script: a deletion at an unanswered prompt, or a set-up that must not overtake such a deletion.
+    fn must_wait(&self, line: &str, below: Below) -> bool {
+        if self.postponed.is_empty() {
+            below == Below::UnansweredPrompt
+                && self.stop_rule.heeds_failures()
+                && Directive::is_deletion(line)
+        } else {
+            Directive::is_deletion(line) || Directive::is_setup(line)
+        }
+    }
+
+    /// Accounts for the lines that the script has skipped on its way to this input.
+    fn record_above(&mut self, given: Input<&str>) {
+        let is_in_command = self.journal.log().running.is_some();
+        let is_answer = matches!(given, Input::Given(line) if self.script.looks_like_answer(line));
+        let below = if is_in_command && !is_answer { Below::UnansweredPrompt } else { Below::Input };
+        let lines_taken = usize::from(!matches!(given, Input::Ended));
+        let read = *self.lines_read.borrow();
+        self.record_until(read.saturating_sub(lines_taken), below);
+    }
+
     /// Records a prompt with the input that the script gave it, after the lines that the script has skipped on the way.
     fn record_input(&mut self, prompt: &str, given: Input<&str>) {
-        let read = *self.lines_read.borrow();
-        let (lines_taken, typed) = match given {
-            Input::Given(line) => (1, line),
-            Input::Interrupted => (1, "^C"),
-            Input::Ended => (0, "^D"),
+        self.record_above(given);
+        self.lines_recorded = *self.lines_read.borrow();
+        let typed = match given {
+            Input::Given(line) => line,
+            Input::Interrupted => {
+                self.journal.log().not_played(self.offset + self.lines_recorded, REJECTED_LINE.to_owned());
+                "^C"
+            }
+            Input::Ended => "^D",
         };
-        self.record_until(read.saturating_sub(lines_taken));
-        self.lines_recorded = read;
         self.journal.log().keep(&format!("{prompt}{typed}"));
     }
 
+    /// Reads the next line for a command prompt, and runs the directives above it. Returns `Input::Ended` if that line
+    /// must not run. [`finish`](Self::finish) then reports the line as not played.
+    fn next_command_line(&mut self, prompt: &str) -> Input<String> {
+        if self.stage.is_cancelled() {
+            return Input::Ended;
+        }
+        if self.journal.log().running.is_none() {
+            for (number, line) in mem::take(&mut self.postponed) {
+                run_unless_stopped(&self.journal, self.stop_rule, number, &line, self.stage);
+            }
+        }
+
+        let input = self.script.line(prompt);
+        if matches!(input, Input::Ended) {
+            return input;
+        }
+        self.record_above(by_ref(&input));
+
+        let input = self.unless_stopped(input);
+        let number = self.offset + *self.lines_read.borrow();
+        let is_deletion = matches!(&input, Input::Given(line) if is_command_input(prompt, line))
+            && self.deletions.contains(&number);
+        if is_deletion && stops_before_deletion(&self.journal, self.stop_rule, number) {
+            return Input::Ended;
+        }
+        input
+    }
+
     /// Returns the input, or ends it if a directive has failed, or the recording has stopped before one. Call this
-    /// after [`record_input`](Self::record_input), which runs the directives above the input.
+    /// after the directives above the input have run.
     fn unless_stopped<T>(&self, input: Input<T>) -> Input<T> {
         let log = self.journal.log();
         if log.has_stopped || log.has_error() { Input::Ended } else { input }
     }
 }
 
-/// Records a comment of a script. If the comment is a directive, it runs, unless the recording has stopped or must stop
-/// before it. `#! file` always runs, because it only shows a file.
+/// Records a comment of a script, and runs it if it is a directive that may run.
 pub(super) fn record_comment(
     journal: &Journal,
     rule: StopRule,
@@ -159,16 +231,21 @@ pub(super) fn record_comment(
     line: &str,
     stage: &mut dyn Stage,
 ) {
+    journal.log().keep(line);
+    run_unless_stopped(journal, rule, number, line, stage);
+}
+
+/// Runs a line if it is a directive, unless the recording has stopped or must stop before it. `#! file` always runs,
+/// because it only shows a file.
+fn run_unless_stopped(journal: &Journal, rule: StopRule, number: usize, line: &str, stage: &mut dyn Stage) {
     let has_stopped = journal.log().has_stopped;
     if let Some(directive) = Directive::in_line(line)
         && !Directive::is_file(line)
-        && (has_stopped
-            || (is_deleting_directive(&directive) && stops_before_deletion(journal, rule, number)))
+        && (has_stopped || (directive.deletes() && stops_before_deletion(journal, rule, number)))
     {
-        journal.log().keep(line);
         journal.log().not_played(number, redacted(line));
     } else {
-        journal.comment(number, line, stage);
+        journal.run_directive(number, line, stage);
     }
 }
 
@@ -179,7 +256,8 @@ fn stops_before_deletion(journal: &Journal, rule: StopRule, number: usize) -> bo
         return false;
     }
     let mut log = journal.log();
-    let failed = log.commands.iter().find(|command| command.makes_deletions_unsafe());
+    let failed =
+        log.commands.iter().skip(log.tolerated_commands).find(|command| command.makes_deletions_unsafe());
     let reason = match (failed, log.unplayed.first()) {
         (Some(command), _) => FindingKind::DeletionBelowFailure(command.number),
         (None, Some(line)) => FindingKind::DeletionBelowDoubt(line.number),
@@ -224,22 +302,17 @@ impl Read for LineReader {
 
 impl Console for Recorder<'_> {
     fn line(&mut self, prompt: &str) -> Input<String> {
-        let input = if self.stage.is_cancelled() { Input::Ended } else { self.script.line(prompt) };
+        let input = self.next_command_line(prompt);
         if matches!(input, Input::Ended) {
             self.exhausted_at = Some(self.journal.mark());
             return input;
         }
         self.record_input(prompt, by_ref(&input));
-        let input = self.unless_stopped(input);
         if let Input::Given(line) = &input
             && is_command_input(prompt, line)
         {
             let number = self.offset + self.lines_recorded;
             let is_deletion = self.deletions.contains(&number);
-            if is_deletion && stops_before_deletion(&self.journal, self.stop_rule, number) {
-                self.exhausted_at = Some(self.journal.mark());
-                return Input::Ended;
-            }
             self.journal
                 .log()
                 .begin_command(Command { is_deletion, ..Command::typed(number, self.tool, line) });

@@ -44,7 +44,7 @@ pub(crate) fn play<S: Stage>(
     let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
     let mut unused_consoles = consoles.iter_mut();
     let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule };
-    let playback = run_turns(&player, turns, testbed, |turn, next| match unused_consoles.next() {
+    let playback = run_turns(&player, turns, testbed, stop_rule, |turn, next| match unused_consoles.next() {
         Some(console) => sessions.take_turn(turn, next, console),
         None => Ok(()),
     });
@@ -57,6 +57,7 @@ pub(super) fn run_turns<S: Stage>(
     player: &RefCell<Player<S>>,
     turns: &[Turn],
     testbed: &Testbed,
+    stop_rule: StopRule,
     mut session: impl FnMut(&Turn, Option<&Turn>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let journal = player.borrow().journal();
@@ -67,10 +68,11 @@ pub(super) fn run_turns<S: Stage>(
             player.borrow_mut().abandon_turn();
             continue;
         }
-        player.borrow_mut().read_comments();
+        player.borrow_mut().read_comments_under(|| stop_rule.for_session(testbed));
         player.borrow_mut().evaluation.check_directives(&journal)?;
         let has_lines = !player.borrow().rest().is_empty();
-        if has_lines && !journal.log().has_stopped {
+        let has_stopped = journal.log().has_stopped || player.borrow().evaluation.stopped_at.is_some();
+        if has_lines && !has_stopped {
             session(turn, turns.get(index + 1))?;
         }
         player.borrow_mut().finish_turn();

@@ -32,6 +32,7 @@ mod skipped_files;
 mod standard_output;
 mod statements;
 mod steps;
+mod stops;
 mod strict;
 mod unrepeatable;
 mod updates;

@@ -284,17 +284,18 @@ impl CheckArguments {
         checked
     }
 
-    /// Under `--update --strict`, reports a step that did not succeed, if a later file may delete a key or a user. The
-    /// step may be the export of that key.
+    /// Under `--update`, reports a step that did not run, if a later file may delete a key or a user. The step may be
+    /// the export of that key. With `--strict`, a command that has failed counts too.
     ///
     /// The finding ends the run. It also prevents the update, because a second run would find the failure recorded,
     /// take it for expected, and go on to the deletion.
     fn deletion_in_later_file(&self, hsms: &Hsms, played: &Playback, later: &[Found]) -> Option<Finding> {
         let has_stopped = played.findings.iter().any(|finding| finding.kind == FindingKind::Stopped);
-        if !self.strict || self.mode() != Mode::Update || has_stopped {
+        if self.mode() != Mode::Update || has_stopped {
             return None;
         }
-        let line = played.unsafe_step?;
+        let unsafe_step = played.unsafe_step?;
+        let line = if self.strict { unsafe_step } else { played.unplayed.first()?.number };
 
         let found = later.iter().find(|found| found.may_delete(&self.values, hsms.kind()))?;
         Some(FindingKind::DeletionInLaterFile(case::name_of(&found.path)).at(line))

@@ -145,8 +145,20 @@ impl<S: Stage> Player<S> {
 
     /// Consumes the comments and blank lines before a session, and runs the directives among them.
     pub fn read_comments(&mut self) {
+        let stop_rule = self.stop_rule;
+        self.read_comments_under(|| stop_rule);
+    }
+
+    /// Works like [`read_comments`](Self::read_comments). `stop_rule` returns the rule that is in effect, which an
+    /// `#! options` among the lines may change.
+    pub(super) fn read_comments_under(&mut self, stop_rule: impl Fn() -> StopRule) {
         self.journal.log().current = None;
         while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
+            self.stop_rule = stop_rule();
+            if self.kind(self.next) == LineKind::Directive {
+                // If `#! file` stands above this directive, its output must be compared before the directive may run.
+                self.journal.log().close(String::new(), 0);
+            }
             if self.stops_before_directive(self.next) {
                 break;
             }

@@ -1,0 +1,137 @@
+//! Decides when a script's directives, the lines that begin with `#!`, go to the listener that runs them.
+//!
+//! A directive normally runs just before the line below it is used, as a command or as the answer to a prompt. On a
+//! lasting cluster, two more rules keep a deletion from following a step that has not succeeded:
+//!
+//! * At a prompt that gets no answer, a directive that deletes a key or a user waits until the command has ended.
+//! * Below `quit`, no session starts if a command above that session is left out.
+
+use std::collections::VecDeque;
+use std::io::{Read, Write};
+
+use super::input::Waiting;
+use super::{EchoedBy, MAX_SKIPPED, Script};
+use crate::console::line::{RawLine, is_directive, starts_with_hash};
+use crate::console::{DirectiveSupport, Safeguards};
+
+/// The directives that a script has read, but not run yet.
+#[derive(Default)]
+pub(super) struct Directives {
+    /// `None` unless the cluster accepts all directives.
+    pub(super) support: Option<DirectiveSupport>,
+    /// The directives above the next line. They take effect only when that line is consumed, because a prompt may just
+    /// peek at it.
+    pub(super) queued: VecDeque<String>,
+    /// The directives that wait until the current command has ended.
+    postponed: VecDeque<String>,
+    /// The directives that were found below `quit`, and begin another session once the current one has ended.
+    found: VecDeque<String>,
+}
+
+impl Directives {
+    fn safeguards(&self) -> Option<&Safeguards> {
+        self.support.as_ref()?.safeguards.as_ref()
+    }
+
+    fn will_end_session(&self) -> bool {
+        self.support.as_ref().is_some_and(|it| self.queued.iter().any(|line| (it.is_session_start)(line)))
+    }
+}
+
+impl<R: Read, W: Write> Script<R, W> {
+    /// Runs the directives that are due between two commands, until one of them ends the session.
+    pub(super) fn run_directives(&mut self) {
+        while !self.is_halted
+            && let Some(line) =
+                self.directives.postponed.pop_front().or_else(|| self.directives.queued.pop_front())
+        {
+            self.is_halted = !(self.on_comment)(&line);
+        }
+    }
+
+    /// Runs the directives above the line that a running command has read.
+    ///
+    /// If that line is no answer, the command is likely to fail, and its failure may end the script. So on a lasting
+    /// cluster, a deletion is postponed. The set-up below a postponed deletion is postponed too, because it may rely on
+    /// the deletion, for example by creating the user again.
+    pub(super) fn run_directives_at_prompt(&mut self, read: &RawLine) {
+        // Below a directive that ends the session, the line is meant for the next session.
+        let is_answered = matches!(read, RawLine::Line(line) if self.looks_like_answer(line))
+            && !self.directives.will_end_session();
+
+        while !self.is_halted
+            && let Some(line) = self.directives.queued.pop_front()
+        {
+            let must_wait = match self.directives.safeguards() {
+                None => false,
+                Some(rules) if self.directives.postponed.is_empty() => {
+                    !is_answered && (rules.is_deletion)(&line)
+                }
+                Some(rules) => (rules.is_deletion)(&line) || (rules.is_setup)(&line),
+            };
+            if must_wait {
+                self.directives.postponed.push_back(line);
+            } else {
+                self.is_halted = !(self.on_comment)(&line);
+            }
+        }
+    }
+
+    /// Returns whether a line that a prompt has taken was written for that prompt. Some prompts also take a command, or
+    /// a blank line, which may be there only to separate two steps.
+    pub(crate) fn looks_like_answer(&self, line: &str) -> bool {
+        let is_command = self.passwords.rules.as_ref().is_some_and(|rules| rules.is_whole_command(line));
+        !line.trim().is_empty() && !is_command
+    }
+
+    /// Searches the lines below `quit` for a directive that begins another session, and returns whether there is one.
+    pub(super) fn find_next_session(&mut self) -> bool {
+        let is_start = self.directives.support.as_ref().map(|support| support.is_session_start);
+        is_start.is_some_and(|is_start| self.find_directive(is_start))
+    }
+
+    /// Runs the directive that an earlier search has found, or else the next one that `is_wanted` accepts. The
+    /// directives right above it run first.
+    pub(super) fn run_next_directive(&mut self, is_wanted: fn(&str) -> bool) {
+        let was_found_earlier = !self.directives.found.is_empty();
+        if was_found_earlier || (self.echoed_by == EchoedBy::Console && self.find_directive(is_wanted)) {
+            self.directives.queued.append(&mut self.directives.found);
+            self.run_directives();
+        }
+    }
+
+    /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
+    /// one. That directive and those right above it are then in `found`, and the safeguards know of a skipped command.
+    fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
+        let mut first_skipped = None;
+        for _ in 0..MAX_SKIPPED {
+            match self.next(Waiting::Never) {
+                RawLine::Line(line) if is_directive(&line) => {
+                    let is_found = is_wanted(&line);
+                    self.directives.found.push_back(line);
+                    if is_found {
+                        self.note_left_out(first_skipped);
+                        return true;
+                    }
+                }
+                RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
+                // A comment may be in any encoding.
+                RawLine::Rejected(line, _) if starts_with_hash(&line) && !is_directive(&line) => {}
+                // The directives so far belong to this skipped line, and are skipped with it.
+                RawLine::Line(_) | RawLine::Rejected(..) => {
+                    first_skipped.get_or_insert(self.line_number);
+                    self.directives.found.clear();
+                }
+                RawLine::End => break,
+            }
+        }
+        self.directives.found.clear();
+        false
+    }
+
+    fn note_left_out(&self, line_number: Option<usize>) {
+        if let (Some(safeguards), Some(number)) = (self.directives.safeguards(), line_number) {
+            safeguards.left_out.get_or_init(|| format!("{}:{number}", self.name().unwrap_or("stdin")));
+        }
+    }
+}

@@ -1,0 +1,434 @@
+//! Crosses five dimensions pairwise: the way of running, the step that goes wrong, the place of the deletion, the kind
+//! of deletion, and the line ending. So any two values that fit together meet in at least one case.
+//!
+//! Each case runs twice. If its step goes wrong, the key and the user must survive. In the control, the step succeeds,
+//! and the deletion must happen.
+
+use std::collections::HashSet;
+
+use testutils::cluster::PASSWORD;
+use testutils::process::Exited;
+
+use super::Named;
+use crate::check::page::fenced;
+use crate::hints::followed_hints::between;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Way {
+    Pipe,
+    File,
+    Options,
+    KeyToolFile,
+    Record,
+    UpdateScript,
+    UpdateTranscript,
+    UpdatePage,
+    CheckPage,
+}
+
+/// What goes wrong above the deletion.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Step {
+    FailedExport,
+    Unconfirmed,
+    RefusedByOneServer,
+    MissingPassword,
+    FailureBeforePrompt,
+    MissingFile,
+    MissingFileAtTop,
+    BelowQuit,
+    LongLine,
+    NoStart,
+}
+
+/// Where the deletion stands.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Place {
+    Last,
+    AboveBlankLine,
+    AboveCommand,
+    AboveSession,
+    InNextSession,
+    InLaterFile,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Deletion {
+    DeleteKey,
+    DeleteUser,
+    CliUserDelete,
+    LacksKey,
+    LacksUser,
+    Setup,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum LineEnd {
+    Unix,
+    Windows,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Case(Way, Step, Place, Deletion, LineEnd);
+
+#[derive(Clone, Copy, PartialEq)]
+enum Run {
+    Failing,
+    Control,
+}
+
+/// A program's name, and its prompt.
+type Tool = (&'static str, &'static str);
+
+const CONSOLE: Tool = ("cloudhsm_mgmt_util", "aws-cloudhsm>");
+const KEYS: Tool = ("key_mgmt_util", "Command: ");
+const CLI: Tool = ("cloudhsm-cli", "aws-cloudhsm > ");
+
+const CO_LOGIN: &str = "loginHSM CO admin -env PW";
+const CU_LOGIN: &str = "loginHSM -u CU -s alice -env PW";
+const CONFIRMATION: &str = "Do you want to continue(y/n)?";
+
+/// Combinations of three or more values that have deleted something, and that pairs alone might miss.
+const KNOWN_LOSSES: [(Way, Step, Place, Deletion); 13] = [
+    (Way::UpdatePage, Step::NoStart, Place::InLaterFile, Deletion::DeleteKey),
+    (Way::UpdateScript, Step::Unconfirmed, Place::Last, Deletion::LacksKey),
+    (Way::File, Step::RefusedByOneServer, Place::Last, Deletion::LacksKey),
+    (Way::Options, Step::Unconfirmed, Place::AboveBlankLine, Deletion::Setup),
+    (Way::File, Step::MissingPassword, Place::Last, Deletion::LacksUser),
+    (Way::File, Step::MissingPassword, Place::AboveSession, Deletion::LacksKey),
+    (Way::Record, Step::MissingFile, Place::Last, Deletion::DeleteKey),
+    (Way::Record, Step::NoStart, Place::InNextSession, Deletion::DeleteKey),
+    (Way::UpdateTranscript, Step::MissingFileAtTop, Place::AboveCommand, Deletion::LacksKey),
+    (Way::CheckPage, Step::MissingFileAtTop, Place::AboveCommand, Deletion::LacksKey),
+    (Way::File, Step::BelowQuit, Place::InNextSession, Deletion::DeleteKey),
+    (Way::UpdatePage, Step::FailureBeforePrompt, Place::Last, Deletion::DeleteUser),
+    (Way::UpdateScript, Step::LongLine, Place::Last, Deletion::DeleteUser),
+];
+
+#[test]
+fn a_deletion_runs_only_if_the_step_above_it_succeeds() {
+    let mut table = Table::new();
+    let mut wrong = Vec::new();
+
+    for case in pairwise_cases() {
+        for run in [Run::Failing, Run::Control] {
+            let Exited { code, stderr, .. } = table.run(case, run);
+            let has_deleted = table.restore(case.3);
+            let is_control = run == Run::Control;
+            if has_deleted != is_control || (code == Some(0)) != is_control {
+                wrong.push(format!(
+                    "{case:?}, control: {is_control}, deleted: {has_deleted}, {code:?}\n{stderr:.600}"
+                ));
+            }
+        }
+    }
+
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Returns the known losses, and then enough cases to cover every pair of values that some valid case has.
+fn pairwise_cases() -> Vec<Case> {
+    let mut cases: Vec<Case> = KNOWN_LOSSES
+        .map(|(way, step, place, deletion)| Case(way, step, place, deletion, LineEnd::Unix))
+        .into();
+    let mut covered: HashSet<_> = cases.iter().flat_map(|case| case.pairs()).collect();
+    let mut candidates = valid_cases();
+
+    // The cases that cover the most new pairs come first. No case has more than ten pairs.
+    for wanted in (1..=10).rev() {
+        for case in &candidates {
+            if case.pairs().filter(|pair| !covered.contains(pair)).count() >= wanted {
+                covered.extend(case.pairs());
+                cases.push(*case);
+            }
+        }
+        candidates.retain(|case| case.pairs().any(|pair| !covered.contains(&pair)));
+    }
+    cases
+}
+
+fn valid_cases() -> Vec<Case> {
+    use Deletion::{CliUserDelete, DeleteKey, DeleteUser, LacksKey, LacksUser, Setup};
+    use Place::{AboveBlankLine, AboveCommand, AboveSession, InLaterFile, InNextSession, Last};
+    use Step::{BelowQuit, FailedExport, FailureBeforePrompt, LongLine, MissingFile, MissingFileAtTop};
+    use Step::{MissingPassword, NoStart, RefusedByOneServer, Unconfirmed};
+    use Way::{CheckPage, File, KeyToolFile, Options, Pipe, Record};
+    use Way::{UpdatePage, UpdateScript, UpdateTranscript};
+
+    let mut cases = Vec::new();
+    for way in
+        [Pipe, File, Options, KeyToolFile, Record, UpdateScript, UpdateTranscript, UpdatePage, CheckPage]
+    {
+        let commands = [FailedExport, Unconfirmed, RefusedByOneServer, MissingPassword, FailureBeforePrompt];
+        for step in commands.into_iter().chain([MissingFile, MissingFileAtTop, BelowQuit, LongLine, NoStart])
+        {
+            for place in [Last, AboveBlankLine, AboveCommand, AboveSession, InNextSession, InLaterFile] {
+                for deletion in [DeleteKey, DeleteUser, CliUserDelete, LacksKey, LacksUser, Setup] {
+                    cases.extend(
+                        [LineEnd::Unix, LineEnd::Windows].map(|end| Case(way, step, place, deletion, end)),
+                    );
+                }
+            }
+        }
+    }
+    cases.retain(|case| case.is_valid());
+    cases
+}
+
+impl Way {
+    fn is_page(self) -> bool {
+        matches!(self, Self::UpdatePage | Self::CheckPage)
+    }
+
+    fn has_prompts(self) -> bool {
+        self.is_page() || self == Self::UpdateTranscript
+    }
+
+    fn records(self) -> bool {
+        matches!(self, Self::Record | Self::UpdateScript)
+    }
+}
+
+impl Case {
+    fn is_valid(self) -> bool {
+        let Self(way, step, place, _, line_end) = self;
+        let takes_one_file = matches!(way, Way::Pipe | Way::Options | Way::KeyToolFile | Way::Record);
+        // On this cluster, `check` supplies the answers that a page omits. After `quit`, it starts the tool again.
+        let is_no_failure =
+            way.is_page() && matches!(step, Step::Unconfirmed | Step::MissingPassword | Step::BelowQuit);
+        // A file must have a command.
+        let lacks_command =
+            step == Step::MissingFileAtTop && matches!(place, Place::Last | Place::InLaterFile);
+
+        !(is_no_failure
+            || lacks_command
+            || (takes_one_file && place == Place::InLaterFile)
+            || (way == Way::Options && line_end == LineEnd::Windows))
+    }
+
+    /// Returns the case's ten pairs of values. A value is given as the numbers of its dimension and of its variant.
+    fn pairs(self) -> impl Iterator<Item = [(usize, usize); 2]> {
+        let values = [self.0 as usize, self.1 as usize, self.2 as usize, self.3 as usize, self.4 as usize];
+        (0..5).flat_map(move |one| (0..one).map(move |other| [(one, values[one]), (other, values[other])]))
+    }
+
+    /// Returns the shell command that runs the file `first`, and the file `later` if the case has one.
+    fn command(self) -> String {
+        let Self(way, step, place, ..) = self;
+        let has_later = place == Place::InLaterFile;
+        // Without `--strict`, a command that fails in a script or in a transcript without output stops no later file.
+        let is_left_out =
+            matches!(step, Step::BelowQuit | Step::NoStart) || (step == Step::LongLine && way.records());
+        let strict = if has_later && !is_left_out && !way.is_page() { "--strict" } else { "" };
+        let files = if has_later { "first later" } else { "first" };
+
+        match way {
+            Way::Pipe => "cloudhsm_mgmt_util $CONFIG --on-error stop < first".to_owned(),
+            Way::File => format!("cloudhsm_mgmt_util $CONFIG -f {}", files.replace(' ', " -f ")),
+            Way::Options => {
+                r#"while IFS= read -r line; do set -- "$@" -c "$line"; done < first; cloudhsm_mgmt_util $CONFIG "$@""#
+                    .to_owned()
+            }
+            Way::KeyToolFile => "key_mgmt_util $CONFIG --on-error stop scriptfile first".to_owned(),
+            Way::Record => "cloudhsm_mgmt_util record --config $CONFIG --on-error stop first".to_owned(),
+            Way::UpdateScript | Way::UpdateTranscript | Way::UpdatePage => {
+                format!("cloudhsm_mgmt_util check --config $CONFIG --update {strict} {files}")
+            }
+            Way::CheckPage => format!("cloudhsm_mgmt_util check --config $CONFIG {files}"),
+        }
+    }
+}
+
+/// The cluster that all cases share. The deletions are aimed at the user bob, and at `key`.
+struct Table {
+    named: Named,
+    key: String,
+}
+
+impl Table {
+    fn new() -> Self {
+        let named = Named::new();
+        named.write("empty", "");
+        named.create_user("half");
+        named.run("hsmd fault server 0 lacks CU half").with_code(0);
+        Self { named, key: "6".to_owned() }
+    }
+
+    fn run(&self, case: Case, run: Run) -> Exited {
+        let Case(way, step, place, deletion, line_end) = case;
+        let mut file = File::new(way);
+        file.add_step(step, run, &self.key);
+        if place == Place::InLaterFile {
+            self.named.write("first", &file.text(line_end));
+            // Under `--strict`, the output that a transcript lacks would stop even the control's deletion.
+            file = File::new(if way == Way::UpdateTranscript { Way::UpdateScript } else { way });
+        }
+
+        if place == Place::InNextSession {
+            file.start(KEYS);
+        }
+        file.add_deletion(deletion, &self.key);
+        match place {
+            // `check` and `record` do not play a directive that no command follows, so the control needs one.
+            Place::Last if run == Run::Failing => {}
+            Place::Last | Place::AboveCommand | Place::InNextSession | Place::InLaterFile => {
+                file.list_users();
+            }
+            Place::AboveBlankLine => {
+                file.line("");
+                file.list_users();
+            }
+            Place::AboveSession => {
+                file.start(KEYS);
+                file.command(KEYS, CU_LOGIN);
+            }
+        }
+        self.named.write(if place == Place::InLaterFile { "later" } else { "first" }, &file.text(line_end));
+
+        if step != Step::NoStart || run == Run::Control {
+            return self.named.run(&case.command());
+        }
+        self.named.run("hsmd fault server 1 is down").with_code(0);
+        let ended = self.named.run(&case.command());
+        self.named.run("hsmd fault server 1 is back").with_code(0);
+        ended
+    }
+
+    /// Replaces the key or the user that a deletion is aimed at, if an HSM has lost it. Returns whether that was so.
+    fn restore(&mut self, deletion: Deletion) -> bool {
+        match deletion {
+            Deletion::DeleteKey | Deletion::LacksKey | Deletion::Setup if !self.named.has_key(&self.key) => {
+                let generate =
+                    format!("key_mgmt_util $CONFIG singlecmd {CU_LOGIN} genSymKey -t 31 -s 32 -l k");
+                let generated = self.named.run(&generate).with_code(0).stdout;
+                between(&generated, "Key Handle: ", "\n").clone_into(&mut self.key);
+                true
+            }
+            Deletion::DeleteUser | Deletion::CliUserDelete | Deletion::LacksUser
+                if !self.named.has_user("bob") =>
+            {
+                self.named.0.play(&format!(
+                    "loginHSM CO admin {PASSWORD}\ndeleteUser CU bob\nI\ncreateUser CU bob {PASSWORD}\ny\n"
+                ));
+                assert!(self.named.has_user("bob"));
+                true
+            }
+            _ => false,
+        }
+    }
+}
+
+/// A script, or a transcript or a page without output.
+struct File {
+    way: Way,
+    lines: Vec<String>,
+    /// The tool of the current session.
+    tool: Option<Tool>,
+}
+
+impl File {
+    fn new(way: Way) -> Self {
+        Self { way, lines: Vec::new(), tool: None }
+    }
+
+    fn add_step(&mut self, step: Step, run: Run, key: &str) {
+        let pick = |failing, control| if run == Run::Failing { failing } else { control };
+        if !matches!(step, Step::FailedExport | Step::MissingFileAtTop) {
+            self.command(CONSOLE, CO_LOGIN);
+        }
+
+        match (step, run) {
+            (Step::FailedExport, _) => {
+                self.command(KEYS, CU_LOGIN);
+                self.command(KEYS, &format!("getAttribute -o {} -a 3 -out saved", pick("9999", key)));
+            }
+            (Step::MissingFile | Step::MissingFileAtTop, _) => {
+                self.line(pick("#! file absent", "#! file empty"));
+            }
+            (Step::Unconfirmed, Run::Failing) => self.command(CONSOLE, "createUser CU zed -env PW"),
+            (Step::Unconfirmed | Step::RefusedByOneServer, _) => {
+                self.command(CONSOLE, pick("createUser CU half -env PW", "changePswd CU alice -env PW"));
+                self.answer(CONFIRMATION, "y");
+            }
+            (Step::MissingPassword, Run::Failing) => self.command(CONSOLE, "loginHSM CO carol -hpswd"),
+            (Step::FailureBeforePrompt, Run::Failing) => {
+                self.command(CONSOLE, "loginHSM CO admin -hpswd surplus");
+                if self.way.is_page() {
+                    self.answer("Enter password:", "");
+                }
+            }
+            (Step::BelowQuit, _) => {
+                self.command(CONSOLE, "quit");
+                if run == Run::Failing {
+                    self.command(CONSOLE, "findAllKeys 0 0 saved");
+                }
+                self.start(CONSOLE);
+                self.list_users();
+            }
+            (Step::LongLine, Run::Failing) => {
+                self.command(CONSOLE, &format!("getKeyInfo {}", "x".repeat(65_536)));
+            }
+            (Step::MissingPassword | Step::FailureBeforePrompt | Step::LongLine, Run::Control)
+            | (Step::NoStart, _) => {}
+        }
+    }
+
+    fn add_deletion(&mut self, deletion: Deletion, key: &str) {
+        match deletion {
+            Deletion::DeleteKey => {
+                self.command(KEYS, CU_LOGIN);
+                self.command(KEYS, &format!("deleteKey -k {key}"));
+            }
+            Deletion::DeleteUser => {
+                self.command(CONSOLE, CO_LOGIN);
+                self.command(CONSOLE, "deleteUser CU bob");
+            }
+            Deletion::CliUserDelete => {
+                // A recording must contain no password, and takes it from `CLOUDHSM_PIN`.
+                let password =
+                    if self.way.records() { String::new() } else { format!(" --password {PASSWORD}") };
+                self.command(CLI, &format!("login --username admin --role admin{password}"));
+                self.command(CLI, "user delete --username bob --role crypto-user");
+            }
+            Deletion::LacksKey => self.line(&format!("#! server all lacks key {key}")),
+            Deletion::LacksUser => self.line("#! server all lacks CU bob"),
+            Deletion::Setup => {
+                self.line("#! setup loginHSM CU alice -env PW");
+                self.line(&format!("#! setup deleteKey -k {key}"));
+            }
+        }
+    }
+
+    /// Adds a command that succeeds in the current session.
+    fn list_users(&mut self) {
+        let tool = self.tool.unwrap_or(CONSOLE);
+        self.command(tool, if tool == CLI { "user list" } else { "listUsers" });
+    }
+
+    /// Adds a command, below the start of its tool if that is needed.
+    fn command(&mut self, tool: Tool, command: &str) {
+        if self.tool != Some(tool) {
+            self.start(tool);
+        }
+        self.answer(tool.1, command);
+    }
+
+    fn start(&mut self, tool: Tool) {
+        self.line(&format!("#! tool {}", tool.0));
+        self.tool = Some(tool);
+    }
+
+    fn answer(&mut self, prompt: &str, typed: &str) {
+        self.line(&format!("{}{typed}", if self.way.has_prompts() { prompt } else { "" }));
+    }
+
+    fn line(&mut self, line: &str) {
+        self.lines.push(line.to_owned());
+    }
+
+    fn text(&self, line_end: LineEnd) -> String {
+        let lines = self.lines.join("\n");
+        let text = if self.way.is_page() { fenced(&lines) } else { lines + "\n" };
+        if line_end == LineEnd::Windows { text.replace('\n', "\r\n") } else { text }
+    }
+}
