@@ -27,6 +27,7 @@ mod programs;
 mod session;
 mod setup;
 mod setup_session;
+mod sharing;
 mod sign;
 mod start;
 

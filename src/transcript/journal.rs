@@ -118,6 +118,8 @@ pub(crate) struct Command {
     pub(super) has_confirmation: bool,
     /// Whether the command has named standard output in place of a file. The journal does not get that content.
     pub(super) has_written_stdout: bool,
+    /// Whether the command is a `shareKey` that has failed on a test cluster because of a user's ID.
+    pub(super) has_wrong_user_id: bool,
     /// The message about a prompt that was cancelled because nothing answered it.
     pub(super) unanswered: Option<&'static str>,
 }
@@ -266,6 +268,7 @@ impl Command {
             is_declined: false,
             has_confirmation: false,
             has_written_stdout: false,
+            has_wrong_user_id: false,
             unanswered: None,
         }
     }
@@ -345,6 +348,10 @@ impl Log {
             return;
         };
         command.result = result;
+        command.has_wrong_user_id = command.result.outcome == Outcome::Failed
+            && command.name() == Some("shareKey")
+            && testbed.supports_directives()
+            && testbed.has_wrong_user_id(command.line());
         if command.is_rejected_login() && testbed.supports_directives() && !testbed.is_activated() {
             self.login_before_activation.get_or_insert(command.number);
         }

@@ -59,7 +59,7 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     if printed.contains("Invalid object handle") {
         return Some(FindingKind::NeedsKey);
     }
-    if command.name() == Some("shareKey") && printed.contains("Invalid input data") {
+    if command.has_wrong_user_id && printed.contains("Invalid input data") {
         return Some(FindingKind::NeedsUser);
     }
     let (tool, _) = command.typed.as_ref()?;

@@ -26,6 +26,26 @@ fn another_handle_or_user_id_is_chosen_by_the_directive_that_the_hint_names() {
 }
 
 #[test]
+fn a_refused_sharing_gets_the_hint_at_the_user_id_only_if_that_id_is_the_cause() {
+    // The public key is 262177, and the private key is 6. alice has the ID 3, and bob has 4.
+    let keys = "<!--\n#! setup createUser CU bob crypto456\n#! setup loginHSM CU alice crypto123\n\
+        #! next key 262177\n#! setup genECCKeyPair -i 2 -l pair\n-->\n";
+    for (arguments, has_hint) in [
+        ("262177 4 1", false),
+        ("262177 9 1", false),
+        ("6 alice 1", false),
+        ("6 4,9 1", true),
+        ("6 3 1", true),
+        ("6 4 0", true),
+    ] {
+        let share = format!("aws-cloudhsm>loginHSM CU alice crypto123\naws-cloudhsm>shareKey {arguments}");
+        let report = Page::with(&format!("{keys}{}", fenced(&share))).report(&[], 1);
+        assert_has(&report, "Invalid input data");
+        assert_eq!(report.contains("#! next user ID"), has_hint, "{report}");
+    }
+}
+
+#[test]
 fn an_excerpt_that_ends_early_is_told_so_and_loses_no_line() {
     // An update adds the missing lines, unless it would also remove a shown one.
     for (shown, code) in [
