@@ -243,7 +243,7 @@ pub(crate) enum FindingKind {
     MayBeShell(&'static str),
     #[error("hint: this command asks for no confirmation; remove this line")]
     NeverAsked,
-    /// A script has a command of this tool below the end of its session.
+    /// A script or a transcript has a command of this tool below the end of its session.
     #[error("hint: the session has ended; a line `#! tool {0}` above this command starts a second session")]
     BelowQuit(&'static str),
     #[error(

@@ -135,3 +135,24 @@ fn a_file_whose_activation_fails_is_not_told_to_add_one() {
         assert_eq!(stderr.contains("this directive activates it"), has_hint, "{text}{stderr}");
     }
 }
+
+#[test]
+fn a_transcript_with_commands_below_quit_is_told_how_to_start_a_second_session() {
+    const QUIT: &str = "aws-cloudhsm>quit\ndisconnecting from servers, please wait...\n";
+    for (above, below, tool) in [
+        (QUIT, "aws-cloudhsm>listUsers\n", "cloudhsm_mgmt_util"),
+        (QUIT, "aws-cloudhsm > user list\n", "cloudhsm-cli"),
+        ("Command: exit\n", "Command: listUsers\n", "key_mgmt_util"),
+    ] {
+        let update = |start: &str| {
+            check(&["--dev", "1", "--update", Kept::new(&format!("{above}{start}{below}{below}")).path()])
+        };
+
+        let log = update("").with_code(1).stderr;
+
+        let line = above.lines().count() + 1;
+        assert_has(&log, &format!(":{line}: hint: the session has ended; a line `#! tool {tool}` above"));
+        assert_eq!(log.matches("#! tool").count(), 1, "{log}");
+        update(&format!("#! tool {tool}\n")).with_code(0);
+    }
+}

@@ -187,7 +187,8 @@ fn an_update_never_drops_a_line_that_was_not_played() {
         assert_eq!(file.read(), transcript);
         if transcript.starts_with("aws") {
             let checked = check(&["--dev", "1", file.path()]).with_code(1);
-            assert!(checked.stderr.ends_with(unplayed), "{}", checked.stderr);
+            let last_reason = checked.stderr.split_inclusive('\n').rfind(|line| !line.contains(": hint: "));
+            assert!(last_reason.is_some_and(|line| line.ends_with(unplayed)), "{}", checked.stderr);
         }
     }
 }

@@ -19,6 +19,7 @@ use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
 use crate::cmu::{self, Caution, OnRefusal};
+use crate::outcome::Outcome;
 use crate::testbed::{Directive, SessionOptions};
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::Evaluation;
@@ -29,7 +30,7 @@ use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Journal, Mark};
 use crate::transcript::line::{
-    LineKind, command, is_confirmation, is_open_confirmation, lacks_prompt, redacted, shell_command,
+    LineKind, command, is_confirmation, is_open_confirmation, lacks_prompt, redacted, shell_command, tool_of,
 };
 use crate::transcript::parsed::ParsedLine;
 use crate::transcript::stage::Stage;
@@ -440,11 +441,16 @@ impl<S: Stage> Player<S> {
         {
             log.findings.push(FindingKind::NeverAsked.at(self.next));
         }
-        // Second, a command may stand behind a different prompt than the tool has shown.
+        // Second, a command may stand below `quit`, or behind a different prompt than the tool has shown.
         if let Some((written, typed)) = step.prompted()
             && let Some(prompt) = self.last_prompt.take()
         {
-            log.findings.extend(prompt_mismatch(prompt, written, typed).map(|finding| finding.at(self.next)));
+            let explanation = if log.current().is_some_and(|it| it.result.outcome == Outcome::Quit) {
+                Some(FindingKind::BelowQuit(tool_of(written).name()))
+            } else {
+                prompt_mismatch(prompt, written, typed)
+            };
+            log.findings.extend(explanation.map(|finding| finding.at(self.next)));
         }
     }
 
