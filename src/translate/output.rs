@@ -21,6 +21,9 @@ const REDACTED_COMMENT: &str = "# (a comment that may hold a password)";
 
 const SET_ERREXIT: &str = "set -e\n";
 
+/// The line that makes bash apply `-e` within `$(a; b)`, as other shells do. It does nothing in a shell without the option.
+const INHERIT_ERREXIT: &str = "shopt -s inherit_errexit 2> /dev/null || true\n";
+
 /// The lines that remember the failure of the command above them. Appending `|| cli_failure=$?` to that command would
 /// be shorter, but would keep `sh -e` from stopping there.
 const REMEMBER_FAILURE: &str = "cli_status=$?\n[ \"$cli_status\" -eq 0 ] || cli_failure=$cli_status\n";
@@ -101,9 +104,10 @@ impl Translation {
                 body += &in_subshell(&text);
             } else if needs_errexit {
                 body += &in_subshell(&text);
-                // A script's own `set -e` also stops the scripts that follow, whatever the script's shebang is.
-                if source.shell.as_ref().is_some_and(|shell| shell.sets_errexit) {
-                    body += SET_ERREXIT;
+                // Without the subshell, the script's own `set -eu` would also stop the scripts that follow. A procedure may
+                // rely on that, so such options are turned on again.
+                for option in source.shell.iter().flat_map(|shell| &shell.stopping_options) {
+                    body += &format!("set -o {option}\n");
                 }
             } else {
                 body += &text;
@@ -118,6 +122,9 @@ impl Translation {
 
         if let Some(bash) = Shebang::for_later_bash(&self.sources) {
             shebang = bash.line();
+            if self.sources.iter().any(|it| it.shell.is_some() && !Shebang::of(it).is_bash()) {
+                body.insert_str(0, INHERIT_ERREXIT);
+            }
         }
         let stop = if self.unresolved().is_empty() { "" } else { STOP };
         format!("{shebang}\n{stop}{}{body}", self.prelude(&body))

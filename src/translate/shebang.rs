@@ -48,8 +48,8 @@ impl<'a> Shebang<'a> {
     /// If a later script names bash and the first does not, returns the shebang that runs bash with the first script's
     /// options. Otherwise the translation keeps the first script's shebang.
     pub(super) fn for_later_bash(sources: &'a [Source]) -> Option<Self> {
-        let first = sources.first().map(Self::of).filter(|first| first.shell != "bash")?;
-        let bash = sources.iter().map(Self::of).find(|later| later.shell == "bash")?;
+        let first = sources.first().map(Self::of).filter(|first| !first.is_bash())?;
+        let bash = sources.iter().map(Self::of).find(Self::is_bash)?;
 
         // Linux passes all text after the program's path as a single argument. So `#!/usr/bin/env bash -e` does not
         // work, and several arguments need `env -S`, which splits that text.
@@ -63,6 +63,10 @@ impl<'a> Shebang<'a> {
 
     pub(super) fn line(&self) -> String {
         format!("#!{}", [self.program.as_slice(), self.arguments.as_slice()].concat().join(" "))
+    }
+
+    pub(super) fn is_bash(&self) -> bool {
+        self.shell == "bash"
     }
 
     pub(super) fn has_errexit(&self) -> bool {
@@ -91,8 +95,7 @@ impl<'a> Shebang<'a> {
     /// Describes how a script with this shebang runs differently in a translation that has the shebang `common`.
     fn differences(&self, common: &Self) -> Vec<String> {
         let mut differences = Vec::new();
-        // On many systems, `sh` is bash anyway.
-        if self.shell != common.shell && (self.shell, common.shell) != ("sh", "bash") {
+        if self.shell != common.shell {
             differences.push(format!("in {}, and not in {}", common.shell, self.shell));
         }
 
@@ -113,8 +116,17 @@ pub(super) fn warnings(sources: &[Source]) -> Vec<(usize, String)> {
     let common = Shebang::for_later_bash(sources).unwrap_or_else(|| Shebang::of(first));
 
     let mut warnings = Vec::new();
-    for (index, source) in sources.iter().enumerate().filter(|(_, source)| source.shell.is_some()) {
-        for difference in Shebang::of(source).differences(&common) {
+    for (index, source) in sources.iter().enumerate() {
+        let Some(shell) = &source.shell else { continue };
+        let shebang = Shebang::of(source);
+        let mut differences = shebang.differences(&common);
+        let is_between_scripts = index > 0 && index + 1 < sources.len();
+        if is_between_scripts && shebang.has_errexit() && shell.traps_errors {
+            differences
+                .push("in a subshell, so its trap for ERR does not apply to the later scripts".to_owned());
+        }
+
+        for difference in differences {
             warnings.push((index, format!("the translation runs this script {difference}")));
         }
     }

@@ -11,7 +11,7 @@ mod expect;
 mod saved;
 mod shell;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::variable::MARKS;
@@ -46,8 +46,10 @@ pub(super) struct Shell {
     pub(super) has_branches: bool,
     /// Whether the script contains the shell's command `exit`.
     pub(super) has_exit: bool,
-    /// Whether the script turns on `-e` with `set`, and does not turn it off further down.
-    pub(super) sets_errexit: bool,
+    /// The options such as `errexit` that the script turns on with `set`, and does not turn off further down.
+    pub(super) stopping_options: BTreeSet<&'static str>,
+    /// Whether the script has a `trap … ERR`.
+    pub(super) traps_errors: bool,
     /// The byte ranges of comments that may contain a password.
     pub(super) redacted_comments: Vec<Range<usize>>,
 }

@@ -97,10 +97,39 @@ fn a_set_e_in_a_later_script_still_stops_the_scripts_that_follow() {
 }
 
 #[test]
+fn the_other_stops_that_a_later_script_sets_still_reach_the_scripts_that_follow() {
+    for (commands, failure) in [
+        ("set -euo pipefail", "false | cat"),
+        ("set -u", "echo $unset_variable"),
+        ("set -e; lenient() { set +e; }", "false"),
+    ] {
+        let failing = script("/bin/bash", &format!("{failure}\necho went-on"));
+        let ended = run_with(DIRECTLY, &[COMMANDS, &script("/bin/bash -e", commands), &failing]);
+        assert!(ended.code != Some(0) && !ended.stdout.contains("went-on"), "{commands}");
+    }
+
+    let trapping = script("/bin/bash -e", "trap 'exit 1' ERR");
+    let log = Case::new(COMMANDS).file("2", &trapping).file("3", COMMANDS).translate(&["2", "3"]).stderr;
+    assert!(log.contains("2:1: warning: the translation runs this script in a subshell"), "{log}");
+}
+
+#[test]
+fn a_script_that_moves_to_bash_still_stops_within_a_command_substitution() {
+    let failing = script("/bin/sh -e", "stamp=$(false; date)\necho went-on");
+    let output = run_with(DIRECTLY, &[&failing, &script("/bin/bash", "")]).with_code(1).stdout;
+    assert!(!output.contains("went-on"), "{output}");
+}
+
+#[test]
 fn any_other_difference_gets_a_warning() {
     for (first, second, warning) in [
-        ("/bin/sh", "/bin/bash -e", ""),
-        ("/bin/bash -eu", "/bin/sh -ue", ""),
+        ("/bin/bash", "/bin/bash -e", ""),
+        (
+            "/bin/sh -eu",
+            "/bin/dash -ue",
+            "2:1: warning: the translation runs this script in sh, and not in dash\n",
+        ),
+        ("/bin/sh", "/bin/bash", "old:1: warning: the translation runs this script in bash, and not in sh\n"),
         ("/bin/sh -", "/bin/sh", ""),
         ("/bin/sh", "/bin/zsh", "2:1: warning: the translation runs this script in sh, and not in zsh\n"),
         (

@@ -100,7 +100,8 @@ pub(super) fn read(text: &str, position: Position, source: &mut Source) {
 
     shell.has_branches = !calls.iter().all(|(command, _)| runs_exactly_once(*command));
     shell.has_exit = script.named("exit").next().is_some();
-    shell.sets_errexit = script.sets_errexit();
+    shell.stopping_options = script.stopping_options();
+    shell.traps_errors = script.traps_errors();
     shell.constants = script
         .assigned
         .iter()

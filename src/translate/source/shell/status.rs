@@ -8,6 +8,10 @@ use tree_sitter::Node;
 use super::ShellScript;
 use super::tree::{ancestors, children, words};
 
+/// The shell's options that make a script stop at a failure, each with its letter.
+const STOPPING_OPTIONS: [(&str, Option<char>); 3] =
+    [("errexit", Some('e')), ("nounset", Some('u')), ("pipefail", None)];
+
 impl<'t> ShellScript<'t> {
     /// Returns the uses of an exit status that do more than compare it with 0, print it, save it or pass it on.
     pub(super) fn uses_of_status_values(&self) -> Vec<Node<'t>> {
@@ -39,19 +43,33 @@ impl<'t> ShellScript<'t> {
         found
     }
 
-    /// Returns whether the last `set` that concerns the option `-e` turns it on, as `set -eu` and `set -o errexit` do.
-    pub(super) fn sets_errexit(&self) -> bool {
-        let mut is_on = false;
+    /// Returns the long names of the [`STOPPING_OPTIONS`] that the script's `set` commands may leave on. For
+    /// `set -eu; set +e`, that is only `nounset`.
+    pub(super) fn stopping_options(&self) -> BTreeSet<&'static str> {
+        let mut options = BTreeSet::new();
         for command in self.named("set") {
+            // A function may never be called, so its `set +e` does not count.
+            let is_in_function = ancestors(command).any(|node| node.kind() == "function_definition");
             let arguments: Vec<&str> = words(command).into_iter().map(|word| self.text(word)).collect();
+
             for (at, word) in arguments.iter().enumerate().filter(|(_, word)| word.starts_with(['-', '+'])) {
-                let has_long_name = word.ends_with('o') && arguments.get(at + 1) == Some(&"errexit");
-                if word.contains('e') || has_long_name {
-                    is_on = word.starts_with('-');
+                let long_name = arguments.get(at + 1).filter(|_| word.ends_with('o'));
+                for (name, letter) in STOPPING_OPTIONS {
+                    let is_named = long_name == Some(&name) || letter.is_some_and(|it| word.contains(it));
+                    if is_named && word.starts_with('-') {
+                        options.insert(name);
+                    } else if is_named && !is_in_function {
+                        options.remove(name);
+                    }
                 }
             }
         }
-        is_on
+        options
+    }
+
+    /// Returns whether the script sets a trap for failed commands, as in `trap 'exit 1' ERR`.
+    pub(super) fn traps_errors(&self) -> bool {
+        self.named("trap").flat_map(words).any(|word| self.text(word) == "ERR")
     }
 
     /// Returns whether a command or a test only passes the status on, prints it, or compares it with 0.
