@@ -18,7 +18,7 @@ use crate::transcript::parsed::{ParsedLine, Source};
 /// The configuration of a tool that is started without naming one, in the form of [`Invocation::configuration`].
 const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc";
 
-/// The languages of the blocks that have only shell commands, and no output.
+/// The languages of the blocks whose lines are shell commands, except for the output below a shell's prompt.
 const SHELL_LANGUAGES: [&str; 4] = ["bash", "sh", "shell", "zsh"];
 
 impl Reader {
@@ -61,15 +61,15 @@ impl Reader {
             // it is no gap. Of the lines that get here, only those have `Source::RunBlock`.
             let is_login = lines.iter().any(|line| line.parsed.source == Source::RunBlock);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
-                // If nothing shows that `cloudhsm_mgmt_util prod` starts a session, the line stays a gap. In a shell's
-                // block, it is at least no prose, and so may switch clusters.
-                let is_certain = !start.may_be_prose()
+                // A line such as `cloudhsm_mgmt_util prod` stays a gap, unless its place shows that it is a command.
+                let is_shell_block = block.language().is_some_and(|it| SHELL_LANGUAGES.contains(&it));
+                let is_in_place_of_command =
+                    is_shell_block || self.page.running_lines.contains(&indices.start);
+                if !start.may_be_prose()
                     || after_shell_prompt.is_some()
-                    || self.page.running_lines.contains(&indices.start);
-                if is_certain || block.language().is_some_and(|it| SHELL_LANGUAGES.contains(&it)) {
+                    || (is_in_place_of_command && !is_below_shell_prompt)
+                {
                     self.page.note_start(number, start.tool, start.configuration());
-                }
-                if is_certain {
                     continue;
                 }
             }

@@ -11,6 +11,9 @@ const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 /// The environment variable that names a configuration file, and so can choose another cluster.
 pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
 
+/// The options that give the console its commands.
+pub(super) const SCRIPT_OPTIONS: [&str; 6] = ["-c", "-f", "-yc", "-yf", "--command", "--file"];
+
 /// The words after the name of the console or of `key_mgmt_util` that choose what the program does.
 const SUBCOMMANDS: [&str; 8] =
     ["check", "commands", "help", "record", "scriptfile", "sign", "singlecmd", "translate"];
@@ -21,6 +24,8 @@ pub(super) struct Invocation<'a> {
     pub(super) assignments: Vec<&'a str>,
     pub(super) tool: Tool,
     pub(super) arguments: &'a str,
+    /// Whether the line begins with the tool's own name, and not with `sudo`, an assignment or a path.
+    begins_with_name: bool,
 }
 
 impl<'a> Invocation<'a> {
@@ -32,7 +37,9 @@ impl<'a> Invocation<'a> {
         loop {
             let (word, arguments) = first_word(without_sudo(rest));
             if assignment(word).is_none() {
-                return Some(Self { assignments, tool: tool_of_program(word)?, arguments });
+                let tool = tool_of_program(word)?;
+                let begins_with_name = first_word(line).0 == tool.name();
+                return Some(Self { assignments, tool, arguments, begins_with_name });
             }
             assignments.push(word);
             rest = arguments;
@@ -42,8 +49,16 @@ impl<'a> Invocation<'a> {
     /// Returns whether the line only starts its tool. This project's `key_mgmt_util`, unlike AWS's, may be given a
     /// configuration file as the console is, so its arguments are read by the console's rules.
     pub(super) fn is_start(&self) -> bool {
-        let tool = if self.tool == Tool::Keys { Tool::Console } else { self.tool };
-        Self { assignments: Vec::new(), tool, arguments: self.arguments }.start_options().is_some()
+        if self.tool != Tool::Keys {
+            return self.start_options().is_some();
+        }
+        // `key_mgmt_util` takes only one configuration, so a bare word beside another argument is meant as a command.
+        let has_command = self.has_bare_word() && self.leading_arguments().len() > 1;
+        let is_command = |word: &&str| Tool::Keys.command(word) == Some(word);
+        let as_console = Self { assignments: Vec::new(), tool: Tool::Console, ..*self };
+        !has_command
+            && !self.leading_arguments().iter().any(is_command)
+            && as_console.start_options().is_some()
     }
 
     /// Returns the words by which a line that starts a tool chooses its cluster, or `None` if there are none. The usual
@@ -84,15 +99,25 @@ impl<'a> Invocation<'a> {
                 .collect(),
             Tool::Keys => words,
         };
-        let runs_commands = options.iter().any(|word| ["-c", "-f", "--command", "--file"].contains(word));
+        let runs_commands = options.iter().any(|word| SCRIPT_OPTIONS.contains(word));
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
     }
 
-    /// Returns whether the tool's name is followed by a plain word, before any option. The line may then name a cluster's
-    /// directory, but it may just as well be prose or output, such as `cloudhsm_mgmt_util exited`.
+    /// Returns whether a line that seems to name a cluster's directory may just as well be prose or output. Accepts
+    /// `cloudhsm_mgmt_util exited` and `./cloudhsm_mgmt_util is here`; rejects `sudo cloudhsm_mgmt_util prod` and
+    /// `cloudhsm_mgmt_util prod --yes`.
     pub(super) fn may_be_prose(&self) -> bool {
-        let mut before_options = words(self.arguments).into_iter().take_while(|word| !word.starts_with('-'));
-        self.tool != Tool::Cli && before_options.any(may_be_bare_directory)
+        let is_name_and_word = self.begins_with_name && words(self.arguments).len() == 1;
+        self.has_bare_word() && (is_name_and_word || self.leading_arguments().len() > 1)
+    }
+
+    fn has_bare_word(&self) -> bool {
+        self.tool != Tool::Cli && self.leading_arguments().into_iter().any(may_be_bare_directory)
+    }
+
+    /// Returns the arguments before the first option.
+    fn leading_arguments(&self) -> Vec<&'a str> {
+        words(self.arguments).into_iter().take_while(|word| !word.starts_with('-')).collect()
     }
 
     /// Returns the arguments that may be the bare names of clusters' directories, such as `prod` in `--yes prod`.
@@ -112,7 +137,7 @@ impl<'a> Invocation<'a> {
 /// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;
 /// rejects `check`, `listUsers` and `key_mgmt_util`.
 fn may_be_bare_directory(word: &str) -> bool {
-    let is_command = [Tool::Console, Tool::Keys].iter().any(|tool| tool.command(word) == Some(word));
+    let is_command = Tool::Console.command(word) == Some(word);
     let is_reserved = is_command || SUBCOMMANDS.contains(&word) || tool_of_program(word).is_some();
     !is_reserved && !word.starts_with('-') && !may_be_path(word)
 }
@@ -130,9 +155,11 @@ pub(super) fn is_for_shell(line: &str) -> bool {
         || Invocation::parse(line).is_some_and(is_start)
 }
 
-/// Like [`is_for_shell`], but also accepts a line that may only be prose, such as `cloudhsm_mgmt_util prod`.
+/// Like [`is_for_shell`], but also accepts a tool's name with one bare word, as in `cloudhsm_mgmt_util prod`.
 pub(super) fn may_be_for_shell(line: &str) -> bool {
-    is_for_shell(line) || Invocation::parse(line).is_some_and(|it| it.may_be_prose() && it.is_start())
+    let has_one_word =
+        |it: Invocation<'_>| it.has_bare_word() && it.leading_arguments().len() == 1 && it.is_start();
+    is_for_shell(line) || Invocation::parse(line).is_some_and(has_one_word)
 }
 
 /// Returns a line without a leading `sudo` and its options.

@@ -6,8 +6,8 @@ use super::Page;
 use super::lost_step::is_command_in_any_form;
 use super::placeholders::with_sample_values;
 use super::shell_line::{
-    before_operator, first_word, is_one_assignment, pipes_into_tool, sets_variable, tool_of_program,
-    without_sudo,
+    SCRIPT_OPTIONS, before_operator, first_word, is_one_assignment, pipes_into_tool, sets_variable,
+    tool_of_program, without_sudo,
 };
 use super::stray::Place;
 use crate::cli;
@@ -75,15 +75,20 @@ impl Page {
 /// Returns whether a line for a shell gives a tool commands, valid or not, or changes the variables that it reads.
 /// Accepts `ssh host key_mgmt_util < script`; rejects `ssh host key_mgmt_util`.
 pub(super) fn concerns_tools(line: &str) -> bool {
-    let gives_commands = |word: &str| {
-        cli::is_command(word)
-            || word.starts_with('<')
-            || ["singlecmd", "scriptfile", "-c", "-f", "--command", "--file"].contains(&word)
-    };
     let sample = with_sample_values(line);
     let words = sample.split(|it: char| it.is_whitespace() || "\"'`(;&|=".contains(it));
-    let words = words.take_while(|word| *word != "#");
-    words.skip_while(|word| tool_of_program(word).is_none()).any(gives_commands)
+    let words = words.filter(|word| !word.is_empty()).take_while(|word| *word != "#");
+    let words: Vec<&str> = words.skip_while(|word| tool_of_program(word).is_none()).collect();
+
+    // A cluster's directory may have the name of a command of `cloudhsm-cli`, as in `cloudhsm_mgmt_util cluster`.
+    let has_cli = words.iter().any(|word| tool_of_program(word) == Some(Tool::Cli));
+    let gives_commands = |(previous, word): (&&str, &&str)| {
+        (has_cli && *previous != "--config" && cli::is_command(word))
+            || word.starts_with('<')
+            || ["singlecmd", "scriptfile"].contains(word)
+            || SCRIPT_OPTIONS.contains(word)
+    };
+    words.iter().zip(words.iter().skip(1)).any(gives_commands)
         || pipes_into_tool(line)
         || is_command_in_any_form(line, Place::Code)
         || sets_variable(line, &["export", "unset"], "CLOUDHSM_")
