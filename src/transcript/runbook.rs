@@ -68,9 +68,12 @@ impl Runbook {
         self.page.as_ref().is_some_and(|page| page.has_prompt || page.quotes_test)
     }
 
-    /// Returns whether a page shows sessions, and has every one of them below a `#! skip`.
+    /// Returns whether a page shows sessions, and has every one of them below a `#! skip`. A directive that has
+    /// no effect may belong to a further session, so a page with such a directive does not count.
     pub(crate) fn skips_all_sessions(&self) -> bool {
-        self.page.as_ref().is_some_and(|page| page.has_prompt && !page.has_unskipped_prompt)
+        self.page
+            .as_ref()
+            .is_some_and(|page| page.has_prompt && !page.has_unskipped_prompt && !page.quotes_test)
     }
 
     pub(crate) fn has_sessions(&self) -> bool {

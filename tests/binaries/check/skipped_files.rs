@@ -40,7 +40,9 @@ fn a_recording_or_page_that_does_not_run_is_named_and_fails_only_on_request() {
     let utf16: Vec<u8> = format!("\u{feff}{FAILING}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let page = fenced("aws-cloudhsm>listUsers");
     let partly_skipped = format!("<!-- #! skip -->\n{page}{page}");
+    let without_prompts = format!("<!-- #! skip -->\n{page}{}", fenced("#! cluster 2\nlistUsers"));
     for (name, content, reason) in [
+        ("b.md", without_prompts.as_bytes(), "states no cluster"),
         ("b.txt", FAILING.as_bytes(), "does not end in .transcript"),
         ("b.golden", b"\xef\xbb\xbfCommand: listUsers\r\n", "does not end in .transcript"),
         ("b.TXT", b"# Saved.\raws-cloudhsm > user list\r", "does not end in .transcript"),
@@ -60,7 +62,7 @@ fn a_recording_or_page_that_does_not_run_is_named_and_fails_only_on_request() {
         let failed = suite.check("--fail-skipped d").with_code(1);
         assert_eq!(
             failed.stdout,
-            format!("wrongly skipped: d/{name}\n1 transcript passed, 1 wrongly skipped\n")
+            format!("failed as skipped: d/{name}\n1 transcript passed, 1 failed as skipped\n")
         );
         assert_eq!(failed.stderr, passed.stderr);
         assert_has(&suite.read("report.xml"), r#"failures="1" errors="0" skipped="0""#);

@@ -23,14 +23,14 @@ pub(super) struct Case {
 }
 
 /// Each verdict in the order of the summary, with its word. `Skipped` is missing, because the summary counts
-/// transcripts, and a skipped file is not a transcript unless `--fail-skipped` takes it for one.
+/// transcripts, and a skipped file is not a transcript.
 const WORDS: [(Verdict, &str); 8] = [
     (Verdict::Passed, "passed"),
     (Verdict::Updated, "updated"),
     (Verdict::NotUpdated, "not updated"),
     (Verdict::Differs, "differs"),
     (Verdict::Invalid, "invalid"),
-    (Verdict::FailedAsSkipped, "wrongly skipped"),
+    (Verdict::FailedAsSkipped, "failed as skipped"),
     (Verdict::Interrupted, "interrupted"),
     (Verdict::NotRun, "not run"),
 ];
