@@ -3,7 +3,7 @@
 //! On a temporary cluster, the tools drop their precautions: for example, `check` discards exported keys. So a cluster
 //! counts as lasting unless its directory has a valid mark. The mark is a file with the directory's path, and the
 //! program that is going to remove the directory holds a lock on that file. The mark is therefore not valid in a
-//! directory that was copied or moved, or that a killed program has left behind.
+//! directory that was copied or moved, or that a killed program has left behind on a file system with locks.
 
 use std::fs::File;
 use std::io::{self, Write};

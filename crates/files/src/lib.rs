@@ -53,7 +53,8 @@ pub use stream::Utf8Reader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use update_lock::UpdateLock;
 pub use warning::{
-    line_break_note, password_notes, report_warnings_with, warn, warn_of_line_break, whitespace_notes,
+    line_break_note, password_notes, report_warning, report_warnings_with, warn_of_line_break,
+    whitespace_notes,
 };
 
 #[expect(deprecated, reason = "keeps the earlier paths")]

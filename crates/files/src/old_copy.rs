@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::replace::{back_up, is_forbidden};
 use crate::standard_stream::resolve_links;
-use crate::warning::warn;
+use crate::warning::report_warning;
 use crate::{AccessError, metadata_to_replace, scratch};
 
 /// Copies a regular file to the first unused name of `FILE.bak`, `FILE.bak2` and so on, and returns that name. Returns
@@ -42,6 +42,6 @@ pub fn keep_copy_before_write(path: &str, reason: &str) -> Result<(), AccessErro
         Some(copy) => format!("the previous file is kept as {}", copy.display()),
         None => "it is replaced, and no copy can be made beside it".to_owned(),
     };
-    warn(&format!("warning: {path} {reason}; {outcome}"));
+    report_warning(&format!("warning: {path} {reason}; {outcome}"));
     Ok(())
 }

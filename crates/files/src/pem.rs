@@ -9,7 +9,7 @@ use std::path::Path;
 use ::pem::Pem;
 use zeroize::Zeroizing;
 
-use crate::warning::warn;
+use crate::warning::report_warning;
 
 /// A block that cannot be decoded. The caller adds the path.
 #[derive(Debug, thiserror::Error)]
@@ -44,7 +44,10 @@ pub fn first_pem_block(
     let count = blocks.len();
     let first = blocks.into_iter().next().transpose()?;
     if count > 1 {
-        warn(&format!("{}: warning: {count} keys in the file; only the first is used", path.display()));
+        report_warning(&format!(
+            "{}: warning: {count} keys in the file; only the first is used",
+            path.display()
+        ));
     }
     Ok(first)
 }
@@ -58,7 +61,7 @@ fn blocks(path: &Path, text: &str, is_wanted: fn(&str) -> bool) -> Vec<Result<Pe
         let damaged = |flaw| DamagedPem { line: first.line, label: first.label.to_owned(), flaw };
         if first.keyword == END {
             if !first.is_in_prose() && !first.is_commented_out() {
-                warn(&format!(
+                report_warning(&format!(
                     "{}: warning: {}",
                     path.display(),
                     damaged("has no BEGIN line, and is ignored")

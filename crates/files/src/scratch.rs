@@ -16,7 +16,7 @@ use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
 
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
-use crate::warning::warn;
+use crate::warning::report_warning;
 use crate::{
     Readers, StagedFile, is_descriptor_path, is_store, limit, os_error_text, parent_directory, pem_lines,
     read_regular,
@@ -217,7 +217,11 @@ pub(crate) fn keep_old_file(path: &Path, new: &StagedFile) -> io::Result<()> {
     let kept = new.back_up(backup_name).map_err(|error| {
         io::Error::other(format!("the old file may be a key, and cannot be kept: {}", os_error_text(&error)))
     })?;
-    warn(&format!("{}: the old file may be a key, so it was renamed to {}", path.display(), kept.display()));
+    report_warning(&format!(
+        "{}: the old file may be a key, so it was renamed to {}",
+        path.display(),
+        kept.display()
+    ));
     Ok(())
 }
 

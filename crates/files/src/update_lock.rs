@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::standard_stream::{is_descriptor_or_proc_path, resolve_links};
-use crate::warning::warn;
+use crate::warning::report_warning;
 use crate::{parent_directory, scratch};
 
 /// The longest wait for the lock. The lock's holder may be this program's own caller, as in `flock . PROGRAM`, and then
@@ -55,7 +55,7 @@ fn locked_directory(path: &str) -> Option<File> {
             Err(TryLockError::Error(_)) => return None,
         }
     }
-    warn(&format!(
+    report_warning(&format!(
         "warning: {path} is written although another program has locked its directory; if that program writes the \
          file too, one change may be lost"
     ));

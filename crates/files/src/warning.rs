@@ -1,5 +1,5 @@
-//! Warnings that the program prints for code that cannot print. Most are about input that is used although it is probably
-//! not what its author meant.
+//! Passes the warnings of library code to the program, which prints or logs them. Most are about input that is used
+//! although it is probably not what its author meant.
 
 use std::sync::OnceLock;
 
@@ -12,7 +12,7 @@ pub fn report_warnings_with(report: fn(&str)) {
 }
 
 /// Gives a warning, in the way that [`report_warnings_with`] has chosen.
-pub fn warn(message: &str) {
+pub fn report_warning(message: &str) {
     match REPORT.get() {
         Some(report) => report(message),
         None => tracing::warn!("{message}"),
@@ -23,7 +23,7 @@ pub fn warn(message: &str) {
 /// function when a password is set, and when a login is refused.
 pub fn warn_of_line_break(password: &str) {
     for note in password_notes(password) {
-        warn(note);
+        report_warning(note);
     }
 }
 

@@ -59,7 +59,7 @@ impl<'p> EmptyDirectory<'p> {
         let argument = shell_argument(new);
 
         if fs::metadata(".").is_ok_and(|working| identity(&working) == identity(&self.metadata)) {
-            files::warn(&format!(
+            files::report_warning(&format!(
                 "the new directory has replaced the working directory; to enter it, run `cd {argument}`"
             ));
         }
@@ -67,7 +67,7 @@ impl<'p> EmptyDirectory<'p> {
         let user = self.metadata.uid();
         let group = self.metadata.gid();
         if user != ROOT && fs::metadata(new).is_ok_and(|new| new.uid() == ROOT) {
-            files::warn(&format!(
+            files::report_warning(&format!(
                 "the new directory belongs to root, unlike the empty one that it has replaced; to give it back, run \
                  `chown -R {user}:{group} {argument}`"
             ));
