@@ -67,9 +67,11 @@ pub(crate) struct Log {
     /// Whether no later session may run: a command has failed under `--on-error stop`, or was not allowed to write a
     /// file to standard output, or a recording has stopped before a deletion.
     pub(super) has_stopped: bool,
-    /// The number of commands at the beginning of a recording whose failures stop no deletion, because they ran before
-    /// the script asked for `--on-error stop`.
+    /// The number of commands at the beginning of a recording whose failures stop no deletion, because they ran
+    /// without `--on-error stop`.
     pub(super) tolerated_commands: usize,
+    /// The first line of a recorded script that has not run because it stands below the end of its session.
+    pub(super) left_out_below_quit: Option<usize>,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
     /// The testbed's knowledge of which values are random.

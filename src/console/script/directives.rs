@@ -84,6 +84,13 @@ impl<R: Read, W: Write> Script<R, W> {
         !line.trim().is_empty() && !is_command
     }
 
+    /// Returns whether leaving out a line below `quit` may lose something. That is not so for a comment or a directive, a
+    /// stray answer such as `y`, or another `quit` or `exit`.
+    pub(crate) fn may_be_step(&self, line: &str) -> bool {
+        let is_ending = self.is_quit(line) || ["exit", "quit"].contains(&line.trim());
+        !(line.trim().is_empty() || starts_with_hash(line) || (self.is_answer)(line) || is_ending)
+    }
+
     /// Searches the lines below `quit` for a directive that begins another session, and returns whether there is one.
     pub(super) fn find_next_session(&mut self) -> bool {
         let is_start = self.directives.support.as_ref().map(|support| support.is_session_start);
@@ -117,6 +124,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::Line(line) if line.trim().is_empty() || starts_with_hash(&line) => {}
                 // A comment may be in any encoding.
                 RawLine::Rejected(line, _) if starts_with_hash(&line) && !is_directive(&line) => {}
+                RawLine::Line(line) if !self.may_be_step(&line) && self.directives.found.is_empty() => {}
                 // The directives so far belong to this skipped line, and are skipped with it.
                 RawLine::Line(_) | RawLine::Rejected(..) => {
                     first_skipped.get_or_insert(self.line_number);

@@ -122,8 +122,8 @@ impl<R: Read, W: Write> Script<R, W> {
         match read {
             RawLine::End => {}
             RawLine::Line(line) if self.is_in_file && self.is_quit(line) => {
-                // On a test cluster, the file may begin another session below `quit`. The `quit` then runs, as it would
-                // if the file ran alone.
+                // On a cluster that accepts all directives, the file may begin another session below `quit`. The `quit`
+                // then runs, as it would if the file ran alone.
                 if self.find_next_session() {
                     return false;
                 }

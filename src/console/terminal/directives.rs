@@ -29,7 +29,8 @@ pub struct DirectiveSupport {
 pub(crate) struct Safeguards {
     /// Tells whether a line is a directive that deletes a key or a user.
     pub(crate) is_deletion: fn(&str) -> bool,
-    /// Tells whether a line is a directive that prepares keys or users, and so must not overtake a deletion.
+    /// Tells whether a line is a directive that prepares keys or users. It may create a user again whom a deletion
+    /// above it removes, so it must not run before that deletion.
     pub(crate) is_setup: fn(&str) -> bool,
     /// The place of a command that the script has skipped on its way from `quit` to another session, such as
     /// `rotate.txt:4`. Once the script has set this, the listener refuses every directive.
@@ -41,7 +42,7 @@ pub(crate) struct Safeguards {
 pub(super) struct Directives {
     /// Runs a directive, and returns whether the session continues.
     pub(super) listener: Option<OnComment>,
-    /// `None` unless this is a test cluster.
+    /// `None` unless the cluster accepts all directives.
     pub(super) support: Option<DirectiveSupport>,
     /// Set once the listener has ended the session. No line is read until the next session begins.
     pub(super) is_halted: bool,

@@ -14,8 +14,8 @@ use crate::transcript::severity::Severity;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopRule {
     Never,
-    /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has. This
-    /// rule does not stop a script.
+    /// Stop before a deletion, if a line above it was not run, or shows another handle than a new key has. In a
+    /// script, only a line that `quit` has left out counts.
     AtDoubtfulDeletion,
     /// Stop as `AtDoubtfulDeletion` does, and also after a command that fails although the file does not show that.
     /// A script, or a transcript without output, cannot show a failure yet, so it goes on until the next deletion.
@@ -23,7 +23,7 @@ pub(crate) enum StopRule {
     /// Stop as `AtNewFailure` does, and also after any other difference in the output, or a line that was not played.
     AtDifference,
     /// The rule of `record`, which runs a script as a pipe does: `AtNewFailure` for a session with `--on-error stop`,
-    /// and `Never` for any other.
+    /// and `AtDoubtfulDeletion` for any other.
     OnRequest,
 }
 
@@ -38,7 +38,7 @@ impl StopRule {
             _ if !testbed.is_lasting() => Self::Never,
             (Some(OnError::Continue), _) => Self::Never,
             _ if self == Self::OnRequest && is_requested => Self::AtNewFailure,
-            _ if self == Self::OnRequest => Self::Never,
+            _ if self == Self::OnRequest => Self::AtDoubtfulDeletion,
             (None, OnError::Continue) => self.despite_failures(),
             (Some(OnError::Stop), _) | (None, OnError::Stop) => self,
         }

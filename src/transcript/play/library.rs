@@ -13,7 +13,7 @@ use crate::testbed::{SessionOptions, Site, Testbed};
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::compare::whole::Change;
-use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::finding::Finding;
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Mark};
 use crate::transcript::line::{AS_SCRIPT, directive};
@@ -105,7 +105,7 @@ pub(super) fn record_with(
     script: &str,
     testbed: &Testbed,
     mut stage: impl Stage,
-    mut stop_rule: StopRule,
+    stop_rule: StopRule,
     mut session: impl FnMut(&mut dyn Console, &Journal, &Section<'_>, Option<&[String]>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let script = script.replace("\r\n", "\n").replace('\r', "\n");
@@ -140,14 +140,10 @@ pub(super) fn record_with(
         if recorder.has_skipped_prompts.get() {
             has_skipped_prompts = true;
         }
-        if stop_rule == StopRule::OnRequest && recorder.stop_rule == StopRule::Never {
+        // `record` goes on after the failures of this session, even if a later session asks for `--on-error stop`.
+        if stop_rule == StopRule::OnRequest && !recorder.stop_rule.heeds_failures() {
             let mut log = journal.log();
             log.tolerated_commands = log.commands.len();
-            // Even a piped script, which goes on after a failure, deletes nothing below a command that `quit` has left
-            // out.
-            if log.findings.iter().any(|finding| matches!(finding.kind, FindingKind::BelowQuit(_))) {
-                stop_rule = StopRule::AtNewFailure;
-            }
         }
         check_directives()?;
     }

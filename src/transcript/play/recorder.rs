@@ -17,7 +17,7 @@ use crate::shell::Tool;
 use crate::testbed::Directive;
 use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
-use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::finding::FindingKind;
 use crate::transcript::journal::{Command, Journal, Mark};
 use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
 use protocol::Secret;
@@ -110,22 +110,28 @@ impl<'a> Recorder<'a> {
         for (number, line) in mem::take(&mut self.postponed) {
             self.journal.log().not_played(number, redacted(&line));
         }
-        let explanation = self.command_below_quit();
-        self.journal.log().findings.extend(explanation);
+        self.note_lines_below_quit();
         self.record_until(self.lines.len(), Below::End);
         self.journal.log().close(String::new(), 0);
     }
 
-    /// If a command such as `quit` has ended the session, returns the explanation for the first command below it.
-    fn command_below_quit(&self) -> Option<Finding> {
-        if self.journal.log().current()?.result.outcome != Outcome::Quit {
-            return None;
+    /// If a command such as `quit` has ended the session, notes the first line below it that is left out, which may be a
+    /// misspelt command. The first valid command there gets an explanation.
+    fn note_lines_below_quit(&self) {
+        let mut log = self.journal.log();
+        if log.current().is_none_or(|last| last.result.outcome != Outcome::Quit) {
+            return;
         }
-        (self.offset + 1..).zip(&self.lines).skip(self.lines_recorded).find_map(|(number, line)| {
+        let below = || (self.offset + 1..).zip(&self.lines).skip(self.lines_recorded);
+
+        let first = below().find(|(_, line)| self.script.may_be_step(line)).map(|(number, _)| number);
+        log.left_out_below_quit = log.left_out_below_quit.or(first);
+
+        log.findings.extend(below().find_map(|(number, line)| {
             // Several tools have commands such as `listUsers`, so prefer the tool that has just ended.
             let tool = if self.tool.accepts(line) { self.tool } else { Tool::intended(line)? };
             Some(FindingKind::BelowQuit(tool.name()).at(number))
-        })
+        }));
     }
 
     /// Accounts for the lines before the index `until` that no prompt has taken. Comments are kept, and directives are
@@ -252,17 +258,18 @@ fn run_unless_stopped(journal: &Journal, rule: StopRule, number: usize, line: &s
 /// Returns whether the recording must stop before the deletion in the line with this number, and records the reason
 /// if so. A script expects no failure, so every failure above the deletion is new.
 fn stops_before_deletion(journal: &Journal, rule: StopRule, number: usize) -> bool {
-    if !rule.heeds_failures() {
-        return false;
-    }
     let mut log = journal.log();
-    let failed =
-        log.commands.iter().skip(log.tolerated_commands).find(|command| command.makes_deletions_unsafe());
-    let reason = match (failed, log.unplayed.first()) {
-        (Some(command), _) => FindingKind::DeletionBelowFailure(command.number),
-        (None, Some(line)) => FindingKind::DeletionBelowDoubt(line.number),
-        (None, None) => return false,
+    let reason = if rule.heeds_failures() {
+        let failed = log.commands.iter().skip(log.tolerated_commands).find(|it| it.makes_deletions_unsafe());
+        let failure = failed.map(|command| FindingKind::DeletionBelowFailure(command.number));
+        failure.or(log.unplayed.first().map(|line| FindingKind::DeletionBelowDoubt(line.number)))
+    } else if rule == StopRule::AtDoubtfulDeletion {
+        log.left_out_below_quit.map(FindingKind::DeletionBelowDoubt)
+    } else {
+        None
     };
+
+    let Some(reason) = reason else { return false };
     log.findings.extend([reason.at(number), FindingKind::Stopped.at(number)]);
     log.has_stopped = true;
     true

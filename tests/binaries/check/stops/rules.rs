@@ -199,3 +199,28 @@ fn a_line_that_is_too_long_is_reported_and_not_lost() {
     }
     assert_eq!(named.run("cat script").stdout, script);
 }
+
+#[test]
+fn any_line_that_quit_leaves_out_stops_a_deletion_unless_it_does_nothing() {
+    let named = Named::new();
+    let tolerant = "#! options --on-error continue\n";
+    let deletion = format!("#! tool cloudhsm_mgmt_util\n{LOGIN}deleteUser CU bob\n");
+    for (head, below_quit, deletes) in [
+        ("", "listUsrs\n".to_owned(), false),
+        ("", format!("listUsers\n{tolerant}"), false),
+        ("#! options --on-error stop\n", format!("listUsers\n{tolerant}"), false),
+        ("", "y\n".to_owned(), true),
+        ("", "exit\nquit\n".to_owned(), true),
+    ] {
+        for way in [format!("{CONSOLE} -f script"), format!("{RECORD} script")] {
+            named.write("script", &format!("{head}listUsers\nquit\n{below_quit}{deletion}"));
+
+            let log = named.run(&way).stderr;
+
+            assert_eq!(named.has_user("bob"), !deletes, "{way}: {head}{below_quit}{log}");
+            if deletes {
+                named.create_user("bob");
+            }
+        }
+    }
+}
