@@ -148,11 +148,15 @@ pub(crate) enum FindingKind {
     DeletionBelowFailure(usize),
     /// `DeletionBelowFailure` as `record` reports it.
     #[error("this deletion did not run, because line {0} has failed")]
-    UnrecordedDeletion(usize),
+    DeletionBelowRecordedFailure(usize),
     #[error(
         "this deletion did not run, because it stands between a command and its output; move it below the output"
     )]
     DeletionAboveOutput,
+    #[error(
+        "this deletion did not run, because the prompt below it has no answer, so its command would fail"
+    )]
+    DeletionAtUnansweredPrompt,
     /// A step has failed or was not played, and the later file with this name may rely on that step.
     #[error(
         "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures runs \

@@ -87,8 +87,9 @@ impl FindingKind {
             | Self::DeletionBelowDoubt(_)
             | Self::DeletionBelowDifference(_)
             | Self::DeletionBelowFailure(_)
-            | Self::UnrecordedDeletion(_)
+            | Self::DeletionBelowRecordedFailure(_)
             | Self::DeletionAboveOutput
+            | Self::DeletionAtUnansweredPrompt
             | Self::DeletionInLaterFile(_)
             | Self::WarnedAtRun
             | Self::Stopped

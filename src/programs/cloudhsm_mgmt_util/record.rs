@@ -135,7 +135,7 @@ impl RecordArguments {
 /// Replaces the finding that advises `--accept-failures`, which only `check` has.
 fn without_advice_for_check(finding: Finding) -> Finding {
     let FindingKind::DeletionBelowFailure(failed) = finding.kind else { return finding };
-    Finding { kind: FindingKind::UnrecordedDeletion(failed), ..finding }
+    Finding { kind: FindingKind::DeletionBelowRecordedFailure(failed), ..finding }
 }
 
 /// Looks for passwords in the script, which the transcript would contain too. Fails for a configured cluster, and only

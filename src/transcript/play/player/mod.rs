@@ -248,6 +248,12 @@ impl<S: Stage> Player<S> {
         }
         // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
         if self.journal.log().running.is_some() {
+            if self.stop_rule.heeds_failures()
+                && self.is_deletion(at)
+                && self.will_fail_unexpectedly_below(at)
+            {
+                self.evaluation.stop_at(at + 1, FindingKind::DeletionAtUnansweredPrompt);
+            }
             return self.evaluation.stopped_at.is_some() || self.stops_before_deletion(at);
         }
         // If the last command's expected output follows, it is too early to tell whether that command went well.
@@ -265,6 +271,20 @@ impl<S: Stage> Player<S> {
             other => matches!(other, Some(Directive::Setup(_))),
         };
         (may_do_harm && self.has_diverged()) || self.stops_before_deletion(at)
+    }
+
+    /// Returns whether the prompt below the directive at this index gets no answer, and the file shows no output of the
+    /// failure that must follow. A blank line counts only at a confirmation, because it does answer some other prompts.
+    fn will_fail_unexpectedly_below(&self, directive: usize) -> bool {
+        let mut below = (directive..self.end).filter(|at| !self.kind(*at).is_blank_comment_or_directive());
+        let Some(at) = below.next().filter(|at| self.kind(*at) == LineKind::Answer) else { return false };
+        let Some((prompt, typed)) = self.parsed_lines.get(at).and_then(ParsedLine::answer) else {
+            return false;
+        };
+
+        let is_unanswered = typed.trim() == "^D" || (typed.trim().is_empty() && is_confirmation(prompt));
+        is_unanswered
+            && below.next().is_none_or(|at| !matches!(self.kind(at), LineKind::Output | LineKind::Answer))
     }
 
     fn is_deletion(&self, at: usize) -> bool {
