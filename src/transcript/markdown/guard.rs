@@ -21,12 +21,24 @@ const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc";
 /// The languages of the blocks whose lines are shell commands, except for the output below a shell's prompt.
 const SHELL_LANGUAGES: [&str; 4] = ["bash", "sh", "shell", "zsh"];
 
+/// Where a line stands, as far as that tells a shell command from prose or output.
+#[derive(Clone, Copy)]
+enum LinePlace {
+    AfterShellPrompt,
+    /// Below a line with a shell's prompt, in the same block.
+    ShellOutput,
+    /// In a shell's block, or in a block that runs.
+    AmongCommands,
+    Unknown,
+}
+
 impl Reader {
     /// Returns the numbers of a block's lines that are left out, and not known to be harmless. If a line may switch to
     /// another cluster, this records that in the page.
     pub(super) fn gaps_in(&mut self, block: &CodeBlock) -> Vec<(usize, Gap)> {
         let is_run_or_compared =
             |parsed: &ParsedLine| !matches!(parsed.kind, LineKind::Blank | LineKind::Comment);
+        let is_shell_block = block.language().is_some_and(|it| SHELL_LANGUAGES.contains(&it));
         let mut gaps = Vec::new();
         // If a shell command has its prompt, the lines below it are its output, which is harmless. Without the prompt,
         // they may be further commands.
@@ -61,16 +73,20 @@ impl Reader {
             // it is no gap. Of the lines that get here, only those have `Source::RunBlock`.
             let is_login = lines.iter().any(|line| line.parsed.source == Source::RunBlock);
             if let Some(start) = Invocation::parse(line).filter(|it| it.is_start() && !concerns_tools(line)) {
-                // A line such as `cloudhsm_mgmt_util prod` stays a gap, unless its place shows that it is a command.
-                let is_shell_block = block.language().is_some_and(|it| SHELL_LANGUAGES.contains(&it));
-                let is_in_place_of_command =
-                    is_shell_block || self.page.running_lines.contains(&indices.start);
-                if !start.may_be_prose()
-                    || after_shell_prompt.is_some()
-                    || (is_in_place_of_command && !is_below_shell_prompt)
-                {
+                let place = if after_shell_prompt.is_some() {
+                    LinePlace::AfterShellPrompt
+                } else if is_below_shell_prompt {
+                    LinePlace::ShellOutput
+                } else if is_shell_block || self.page.running_lines.contains(&indices.start) {
+                    LinePlace::AmongCommands
+                } else {
+                    LinePlace::Unknown
+                };
+                if is_meant_as_start(&start, place) {
                     self.page.note_start(number, start.tool, start.configuration());
-                    continue;
+                    if !start.may_have_command() {
+                        continue;
+                    }
                 }
             }
             if !(line.is_empty()
@@ -82,6 +98,18 @@ impl Reader {
             }
         }
         gaps
+    }
+}
+
+/// Returns whether a line that has the form of a start is meant as one. That is in doubt only if the line has a bare word,
+/// as `cloudhsm_mgmt_util prod` does. A doubtful line stays a gap, and does not count as choosing a cluster.
+fn is_meant_as_start(start: &Invocation<'_>, place: LinePlace) -> bool {
+    match place {
+        _ if !start.has_bare_word() => true,
+        LinePlace::AfterShellPrompt => true,
+        LinePlace::ShellOutput => false,
+        LinePlace::AmongCommands => !start.may_have_command(),
+        LinePlace::Unknown => !start.may_have_command() && !start.may_be_prose(),
     }
 }
 

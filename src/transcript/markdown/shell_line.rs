@@ -12,7 +12,10 @@ const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
 
 /// The options that give the console its commands.
-pub(super) const SCRIPT_OPTIONS: [&str; 6] = ["-c", "-f", "-yc", "-yf", "--command", "--file"];
+pub(super) const SCRIPT_OPTIONS: [&str; 4] = ["-c", "-f", "--command", "--file"];
+
+/// The short options that give a tool no commands.
+const HARMLESS_SHORT_OPTIONS: [&str; 3] = ["-h", "-V", "-y"];
 
 /// The words after the name of the console or of `key_mgmt_util` that choose what the program does.
 const SUBCOMMANDS: [&str; 8] =
@@ -103,6 +106,15 @@ impl<'a> Invocation<'a> {
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
     }
 
+    /// Returns whether a line that has the form of a start may still give its tool a command. Accepts
+    /// `cloudhsm_mgmt_util a.cfg -yf script`, `key_mgmt_util exsymkey -k 6` and `cloudhsm_mgmt_util syncKy 6 1`.
+    pub(super) fn may_have_command(&self) -> bool {
+        let is_short_option = |word: &&str| word.starts_with('-') && !word.starts_with("--");
+        let mut short_options = words(self.arguments).into_iter().filter(is_short_option);
+        short_options.any(|option| !HARMLESS_SHORT_OPTIONS.contains(&option))
+            || (self.has_bare_word() && self.leading_arguments().len() > 1)
+    }
+
     /// Returns whether a line that seems to name a cluster's directory may just as well be prose or output. Accepts
     /// `cloudhsm_mgmt_util exited` and `./cloudhsm_mgmt_util is here`; rejects `sudo cloudhsm_mgmt_util prod` and
     /// `cloudhsm_mgmt_util prod --yes`.
@@ -111,7 +123,8 @@ impl<'a> Invocation<'a> {
         self.has_bare_word() && (is_name_and_word || self.leading_arguments().len() > 1)
     }
 
-    fn has_bare_word(&self) -> bool {
+    /// Returns whether an argument before the first option is a word such as `prod`, and not a path.
+    pub(super) fn has_bare_word(&self) -> bool {
         self.tool != Tool::Cli && self.leading_arguments().into_iter().any(may_be_bare_directory)
     }
 
