@@ -102,6 +102,7 @@ fn the_other_stops_that_a_later_script_sets_still_reach_the_scripts_that_follow(
         ("set -euo pipefail", "false | cat"),
         ("set -u", "echo $unset_variable"),
         ("set -e; lenient() { set +e; }", "false"),
+        ("set -e; (set +e; false; true)", "false"),
     ] {
         let failing = script("/bin/bash", &format!("{failure}\necho went-on"));
         let ended = run_with(DIRECTLY, &[COMMANDS, &script("/bin/bash -e", commands), &failing]);
@@ -111,6 +112,19 @@ fn the_other_stops_that_a_later_script_sets_still_reach_the_scripts_that_follow(
     let trapping = script("/bin/bash -e", "trap 'exit 1' ERR");
     let log = Case::new(COMMANDS).file("2", &trapping).file("3", COMMANDS).translate(&["2", "3"]).stderr;
     assert!(log.contains("2:1: warning: the translation runs this script in a subshell"), "{log}");
+}
+
+#[test]
+fn an_option_that_a_later_script_may_not_have_set_stops_no_healthy_script() {
+    let healthy = script("/bin/sh", "echo $unset_variable went-on");
+    for commands in [
+        "(set -o pipefail) 2> /dev/null && set -o pipefail; true",
+        "set -- --user alice",
+        "if [ -n \"$STRICT\" ]; then set -u; fi",
+    ] {
+        let ended = run_with(DIRECTLY, &[COMMANDS, &script("/bin/sh -e", commands), &healthy]).with_code(0);
+        assert!(ended.stdout.contains("went-on"), "{commands}");
+    }
 }
 
 #[test]

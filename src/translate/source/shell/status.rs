@@ -48,17 +48,20 @@ impl<'t> ShellScript<'t> {
     pub(super) fn stopping_options(&self) -> BTreeSet<&'static str> {
         let mut options = BTreeSet::new();
         for command in self.named("set") {
-            // A function may never be called, so its `set +e` does not count.
-            let is_in_function = ancestors(command).any(|node| node.kind() == "function_definition");
-            let arguments: Vec<&str> = words(command).into_iter().map(|word| self.text(word)).collect();
+            // A `set` in a branch, a function or a subshell may have no effect. In that doubt, `-e` counts as on, since
+            // it stops only at a failure. The other options count as unchanged, since they may stop a healthy script.
+            let is_certain = command.parent().is_some_and(|parent| parent.kind() == "program");
+            let arguments = words(command).into_iter().map(|word| self.text(word));
+            // The words after `--` are the script's new arguments.
+            let arguments: Vec<&str> = arguments.take_while(|word| *word != "--").collect();
 
             for (at, word) in arguments.iter().enumerate().filter(|(_, word)| word.starts_with(['-', '+'])) {
                 let long_name = arguments.get(at + 1).filter(|_| word.ends_with('o'));
                 for (name, letter) in STOPPING_OPTIONS {
                     let is_named = long_name == Some(&name) || letter.is_some_and(|it| word.contains(it));
-                    if is_named && word.starts_with('-') {
+                    if is_named && word.starts_with('-') && (is_certain || name == "errexit") {
                         options.insert(name);
-                    } else if is_named && !is_in_function {
+                    } else if is_named && word.starts_with('+') && is_certain {
                         options.remove(name);
                     }
                 }
