@@ -10,6 +10,7 @@
 
 mod input;
 mod lookalikes;
+mod unanswered;
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -271,20 +272,6 @@ impl<S: Stage> Player<S> {
             other => matches!(other, Some(Directive::Setup(_))),
         };
         (may_do_harm && self.has_diverged()) || self.stops_before_deletion(at)
-    }
-
-    /// Returns whether the prompt below the directive at this index gets no answer, and the file shows no output of the
-    /// failure that must follow. A blank line counts only at a confirmation, because it does answer some other prompts.
-    fn will_fail_unexpectedly_below(&self, directive: usize) -> bool {
-        let mut below = (directive..self.end).filter(|at| !self.kind(*at).is_blank_comment_or_directive());
-        let Some(at) = below.next().filter(|at| self.kind(*at) == LineKind::Answer) else { return false };
-        let Some((prompt, typed)) = self.parsed_lines.get(at).and_then(ParsedLine::answer) else {
-            return false;
-        };
-
-        let is_unanswered = typed.trim() == "^D" || (typed.trim().is_empty() && is_confirmation(prompt));
-        is_unanswered
-            && below.next().is_none_or(|at| !matches!(self.kind(at), LineKind::Output | LineKind::Answer))
     }
 
     fn is_deletion(&self, at: usize) -> bool {

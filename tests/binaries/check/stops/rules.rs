@@ -228,14 +228,25 @@ fn any_line_that_quit_leaves_out_stops_a_deletion_unless_it_does_nothing() {
 #[test]
 fn a_transcript_deletes_nothing_at_a_prompt_that_it_leaves_unanswered() {
     let named = Named::new();
-    for (answer, deletes) in [("", false), ("^D", false), ("y", true)] {
-        let command = "aws-cloudhsm>createUser CU zed -env PW";
+    for (answer, option, deletes) in [
+        ("", "", false),
+        ("^D", "", false),
+        ("yy", "", false),
+        ("\ncreateUser success on server 0([..])", "", false),
+        ("", "--yes", true),
+        ("Yes", "", true),
+    ] {
+        let command = format!("aws-cloudhsm>createUser CU zed{} -env PW", answer.len());
         let steps = format!("aws-cloudhsm>{LOGIN}{command}\n{LACKS}Do you want to continue(y/n)?{answer}\n");
         named.write("transcript", &steps);
 
-        let log = named.run(&format!("{CHECK} --update transcript")).with_code(i32::from(!deletes)).stderr;
+        let log =
+            named.run(&format!("{CHECK} --update {option} transcript")).with_code(i32::from(!deletes)).stderr;
 
         assert_eq!(named.has_user("bob"), !deletes, "{log}");
         assert_eq!(log.contains("the prompt below it has no answer"), !deletes, "{log}");
+        if deletes {
+            named.create_user("bob");
+        }
     }
 }
