@@ -111,10 +111,12 @@ impl<R: Read, W: Write> Script<R, W> {
     /// one. That directive and those right above it are then in `found`, and the safeguards know of a skipped command.
     fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
         let mut first_skipped = None;
+        let mut first_directive = None;
         for _ in 0..MAX_SKIPPED {
             match self.next(Waiting::Never) {
                 RawLine::Line(line) if is_directive(&line) => {
                     let is_found = is_wanted(&line);
+                    first_directive.get_or_insert(self.line_number);
                     self.directives.found.push_back(line);
                     if is_found {
                         self.note_left_out(first_skipped);
@@ -127,7 +129,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::Line(line) if !self.may_be_step(&line) && self.directives.found.is_empty() => {}
                 // The directives so far belong to this skipped line, and are skipped with it.
                 RawLine::Line(_) | RawLine::Rejected(..) => {
-                    first_skipped.get_or_insert(self.line_number);
+                    first_skipped.get_or_insert(first_directive.unwrap_or(self.line_number));
                     self.directives.found.clear();
                 }
                 RawLine::End => break,
