@@ -89,7 +89,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("systemctl stop hsmd", "changes the machine"),
     ("mv --no-target-directory /var/lib/private/hsmd /var/lib/private/hsmd.old", "changes the machine"),
     (
-        "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd /root/first.backup",
+        "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd /srv/first.backup",
         "tests/binaries/daemon/restore.rs restores through such a link",
     ),
     ("systemctl start hsmd", "changes the machine"),
