@@ -22,6 +22,7 @@
 //! Unlike in a transcript, a tool's session stays open while another tool has its turn, and input may have
 //! `placeholders`. The methods of `Form` name the other rules in which a page differs from a transcript.
 
+mod appended_command;
 mod block_lines;
 mod blocks;
 mod comments;

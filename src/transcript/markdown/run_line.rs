@@ -4,6 +4,7 @@
 //! Such lines usually have no prompt, so the text alone must tell which tool gets the command. They may also be written
 //! for a shell, as in `cloudhsm-cli user list`. `check` runs no shell, and so accepts only the simplest of those lines.
 
+use super::appended_command::has_appended_command;
 use super::placeholders::with_sample_values;
 use super::shell_line::{Invocation, assignment, first_word, is_subcommand, needs_shell, words};
 
@@ -107,6 +108,7 @@ fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<RunLin
         .collect::<Option<_>>()
         .ok_or(FindingKind::NeedsShell)?;
     match (tool, invocation.start_options()) {
+        (Tool::Console, _) if has_appended_command(typed) => Err(FindingKind::NeedsShell),
         (_, Some(options)) if options.is_empty() => Ok(RunLine::Start(tool)),
         _ if needs_shell(line) => Err(FindingKind::NeedsShell),
         (Tool::Cli, Some(_)) => Err(FindingKind::InteractiveOptions),

@@ -149,7 +149,7 @@ impl<'a> Invocation<'a> {
 
 /// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;
 /// rejects `check`, `listUsers` and `key_mgmt_util`.
-fn may_be_bare_directory(word: &str) -> bool {
+pub(super) fn may_be_bare_directory(word: &str) -> bool {
     let is_command = Tool::Console.command(word) == Some(word);
     let is_reserved = is_command || SUBCOMMANDS.contains(&word) || tool_of_program(word).is_some();
     !is_reserved && !word.starts_with('-') && !may_be_path(word)

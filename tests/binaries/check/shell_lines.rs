@@ -127,3 +127,30 @@ fn a_variable_works_once_it_is_declared_as_the_error_says() {
     assert_has(&page("").report(&[], 2), "<!-- #! var $NAME=VALUE -->");
     page("<!-- #! var $PW=crypto123 -->").report(&["--strict"], 0);
 }
+
+#[test]
+fn a_command_behind_the_consoles_configuration_is_not_taken_for_a_directory() {
+    let page = |arguments| {
+        let lines =
+            format!("cloudhsm_mgmt_util {arguments}\nloginHSM CO admin password1\ndeleteUser CU alice");
+        Page::with(&script(&lines))
+    };
+    for arguments in [
+        "a.cfg synckey 6 1",
+        "prod dr syncKy <handle> 1",
+        "a.cfg sync 6 1",
+        "prod remove CU bob",
+        "a.cfg listusers",
+        "prod listU",
+        "prod QUIT",
+        "prod findKey",
+        "comparehsm",
+    ] {
+        assert_has(&page(arguments).report(&[], 2), "page.md:10: this line needs a shell");
+    }
+    for arguments in
+        ["prod", "prod dr", "a.cfg dr", "p q r", "server1 server2", "prod 2024", "prod ./synckey"]
+    {
+        assert_has(&page(arguments).report(&[], 0), "ran 2 commands");
+    }
+}
