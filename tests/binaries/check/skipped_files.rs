@@ -7,6 +7,7 @@ use testutils::cluster::Cluster;
 use testutils::process::{Exited, console, run};
 
 use super::page::{assert_has, fenced};
+use crate::hints::followed_hints::shell;
 
 pub(super) const PASSING: &str =
     "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin password\nloginHSM success on server 0(127.0.1.1)\n";
@@ -20,7 +21,9 @@ impl Suite {
         let suite = Self(tempfile::tempdir().unwrap());
         fs::create_dir(suite.0.path().join("d")).unwrap();
         for (name, content) in files {
-            fs::write(suite.0.path().join("d").join(name), content).unwrap();
+            let path = suite.0.path().join("d").join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, content).unwrap();
         }
         suite
     }
@@ -41,7 +44,15 @@ fn a_recording_or_page_that_does_not_run_is_named_and_fails_only_on_request() {
     let page = fenced("aws-cloudhsm>listUsers");
     let partly_skipped = format!("<!-- #! skip -->\n{page}{page}");
     let without_prompts = format!("<!-- #! skip -->\n{page}{}", fenced("#! cluster 2\nlistUsers"));
+    let commented = format!("\u{feff}# A test.\n\n{FAILING}").replace('\n', "\r\n");
+    let long_setup = FAILING.replacen('\n', &"\n#! setup listUsers\n".repeat(2000), 1);
     for (name, content, reason) in [
+        ("b.out", FAILING.as_bytes(), "does not end in .transcript"),
+        ("a.expected", commented.as_bytes(), "does not end in .transcript"),
+        ("b.TRANSCRIPT", &utf16, "does not end in .transcript"),
+        ("b", long_setup.as_bytes(), "does not end in .transcript"),
+        ("b.transcript.orig", FAILING.as_bytes(), "does not end in .transcript"),
+        ("b.txt", b"#! cluster 1\r# caf\xe9\r  aws-cloudhsm>listUsers\r", "does not end in .transcript"),
         ("b.md", without_prompts.as_bytes(), "states no cluster"),
         ("b.txt", FAILING.as_bytes(), "does not end in .transcript"),
         ("b.golden", b"\xef\xbb\xbfCommand: listUsers\r\n", "does not end in .transcript"),
@@ -79,7 +90,16 @@ fn files_that_are_no_tests_neither_fail_nor_get_a_new_mention() {
         ("notes.txt", b"Type it at aws-cloudhsm>listUsers\nCommand: make all\n"),
         ("binary.golden", b"aws-cloudhsm>listUsers\n\xff\xfe\x00"),
         ("._a.txt", FAILING.as_bytes()),
-        ("session.log", FAILING.as_bytes()),
+        ("session.log", b"aws-cloudhsm>listUsers\n#! cluster 1\n"),
+        ("script.cmu", b"#! cluster 1\nlistUsers\n"),
+        (".b.out", FAILING.as_bytes()),
+        (".svn/pristine/0f.svn-base", FAILING.as_bytes()),
+        ("a.transcript~", FAILING.as_bytes()),
+        ("a.transcript.orig", FAILING.as_bytes()),
+        ("a.transcript.~1~", FAILING.as_bytes()),
+        ("#a.transcript#", FAILING.as_bytes()),
+        ("a.bak", FAILING.as_bytes()),
+        ("shown.md~", FAILING.as_bytes()),
         ("setup.txt", b"listUsers\n"),
         ("shown.md", skipped.as_bytes()),
         ("quoted.md", quoted.as_bytes()),
@@ -127,4 +147,11 @@ fn on_a_lasting_cluster_no_file_runs_after_a_recording_that_has_failed_as_skippe
     let log = suite.check("--fail-skipped --config prod d").with_code(1).stderr;
 
     assert_has(&log, "d/b.md: not run, because d/a.txt has stopped the check");
+}
+
+#[test]
+fn the_search_neither_opens_a_pipe_nor_reads_a_huge_file() {
+    let suite = Suite::of(&[("a.transcript", PASSING.as_bytes())]);
+    run(&mut shell("mkfifo d/pipe; truncate -s 1T d/disk.img", suite.0.path()), "").with_code(0);
+    assert_eq!(suite.check("--fail-skipped d").with_code(0).stderr, "");
 }

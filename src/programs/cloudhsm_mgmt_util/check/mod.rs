@@ -8,6 +8,7 @@
 pub(super) mod case;
 mod junit;
 mod left_out;
+mod misnamed;
 mod search;
 mod setups;
 pub(super) mod verdict;

@@ -10,14 +10,10 @@ use std::{fs, io};
 
 use files::{AccessError, Text, limit};
 
+use super::misnamed::is_recording;
 use super::verdict::Verdict;
 use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_markdown};
-use crate::shell::Tool;
-use crate::transcript::line::{command, tool_of};
-use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, SavedText, has_deletion};
-
-/// The extensions that people give a recorded session in place of `transcript`.
-const OTHER_EXTENSIONS: [&str; 2] = ["txt", "golden"];
+use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, has_deletion};
 
 /// A file to check, or a path that is only reported as skipped or invalid.
 pub(super) struct Found {
@@ -106,7 +102,7 @@ fn location(path: &Path) -> PathBuf {
 /// never skipped. If there is no test, the directory itself is added as invalid.
 fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
     let mut found = Vec::new();
-    search(path, &mut found);
+    search(path, path, &mut found);
     // A recording that is also named runs where it is named. In `dir dir/cleanup.txt`, it must follow the other files.
     found.retain(|file| !(file.is_skipped_recording() && named.contains(&location(&file.path))));
     for file in found.iter_mut().filter(|file| named.contains(&location(&file.path))) {
@@ -122,7 +118,8 @@ fn in_directory(path: &Path, named: &HashSet<PathBuf>) -> Vec<Found> {
 }
 
 /// Adds the transcripts, pages and other recordings below a directory. Links to directories are not followed.
-fn search(directory: &Path, found: &mut Vec<Found>) {
+/// `root` is the directory that the command line names.
+fn search(directory: &Path, root: &Path, found: &mut Vec<Found>) {
     let entries = match fs::read_dir(directory).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
         Ok(entries) => entries,
         Err(error) => {
@@ -136,30 +133,15 @@ fn search(directory: &Path, found: &mut Vec<Found>) {
         // writes to other file systems.
         let is_side_file = matches!(entry.file_name().as_encoded_bytes(), [b'.', b'#' | b'_', ..]);
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            search(&path, found);
+            search(&path, root, found);
         } else if !is_side_file && path.extension().is_some_and(|extension| extension == "transcript") {
             found.push(Found { path, verdict: None });
         } else if !is_side_file && is_markdown(&path) {
             found.extend(page(path));
-        } else if !is_side_file && is_recording(&path) {
+        } else if !is_side_file && is_recording(&path, root) {
             found.push(Found::skipped(path, FindingKind::OtherExtension));
         }
     }
-}
-
-/// Returns whether a file with one of the [`OTHER_EXTENSIONS`] has a line that begins with a tool's prompt.
-fn is_recording(path: &Path) -> bool {
-    let has_prompt = |text: Text| SavedText::read(&text).text.lines().any(begins_with_prompt);
-    path.extension()
-        .is_some_and(|extension| OTHER_EXTENSIONS.iter().any(|it| extension.eq_ignore_ascii_case(it)))
-        && files::read_regular_text(path, limit::SCRIPT).is_ok_and(has_prompt)
-}
-
-/// The prompt of `key_mgmt_util` also begins ordinary lines, such as `Command: make all`, so it counts only before one of
-/// that tool's commands.
-fn begins_with_prompt(line: &str) -> bool {
-    command(line)
-        .is_some_and(|(prompt, typed)| tool_of(prompt) != Tool::Keys || Tool::Keys.command(typed).is_some())
 }
 
 /// Returns the entry for a Markdown file. A test is to be played. A file that is unreadable, or that a reader might
