@@ -182,6 +182,9 @@ pub(crate) enum FindingKind {
 
     #[error("not updated, as a command newly fails; --accept-failures accepts that")]
     NewlyFails,
+    /// The text says which answer is missing, and how to give it.
+    #[error("not updated, as {0}")]
+    WouldInventAnswer(&'static str),
     #[error("not updated, as the page cannot show this failure; the command must succeed")]
     NoPlaceForFailure,
     /// A Markdown file was read as a plain transcript, in which its prose cannot be told from output.

@@ -16,6 +16,7 @@ use super::banner;
 use super::failure::{UnplayedLine, UnplayedReason};
 use super::finding::{Finding, FindingKind};
 use super::line::{directive, is_help, redacted};
+use super::missing_answer::MissingAnswer;
 use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
@@ -122,8 +123,8 @@ pub(crate) struct Command {
     pub(super) has_written_stdout: bool,
     /// Whether the command is a `shareKey` that has failed on a test cluster because of a user's ID.
     pub(super) has_wrong_user_id: bool,
-    /// The message about a prompt that was cancelled because nothing answered it.
-    pub(super) unanswered: Option<&'static str>,
+    /// Set if a confirmation or a password prompt was cancelled because nothing answered it.
+    pub(super) missing_answer: Option<MissingAnswer>,
 }
 
 impl Journal {
@@ -271,7 +272,7 @@ impl Command {
             has_confirmation: false,
             has_written_stdout: false,
             has_wrong_user_id: false,
-            unanswered: None,
+            missing_answer: None,
         }
     }
 
@@ -326,6 +327,13 @@ impl Log {
     /// Returns the command that is running.
     pub(super) fn running(&mut self) -> Option<&mut Command> {
         self.commands.get_mut(self.running?)
+    }
+
+    /// Records that neither the file nor an option has answered this prompt of the running command.
+    pub(super) fn note_unanswered(&mut self, prompt: &str) {
+        if let Some(command) = self.running() {
+            command.missing_answer = MissingAnswer::at(prompt);
+        }
     }
 
     /// Records that the running command has named standard output in place of a file.

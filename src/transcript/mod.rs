@@ -84,6 +84,7 @@ mod gap;
 mod journal;
 pub(crate) mod line;
 pub mod markdown;
+mod missing_answer;
 mod parsed;
 mod password;
 mod play;

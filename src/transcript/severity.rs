@@ -97,6 +97,7 @@ impl FindingKind {
             | Self::AfterFailure(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
             Self::NewlyFails
+            | Self::WouldInventAnswer(_)
             | Self::NoPlaceForFailure
             | Self::NoBlocks
             | Self::Unmatched

@@ -53,6 +53,8 @@ pub(crate) struct Evaluation {
     judged: usize,
     pub(crate) failures: Vec<Failure>,
     pub(crate) findings: Vec<Finding>,
+    /// The value of [`Playback::invented_answers`](crate::transcript::Playback::invented_answers).
+    pub(crate) invented_answers: Vec<Finding>,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
@@ -88,6 +90,7 @@ impl Evaluation {
             judged: 0,
             failures: Vec::new(),
             findings: Vec::new(),
+            invented_answers: Vec::new(),
             has_whole_banner: false,
             is_on_test_cluster: false,
             has_command: false,
@@ -292,6 +295,8 @@ impl Evaluation {
             self.has_command = true;
         }
 
+        self.invented_answers.extend(self.invented_answer(command, differs));
+
         let is_success = command.result.outcome.is_success();
         if is_success && !differs {
             return;
@@ -309,7 +314,7 @@ impl Evaluation {
         let kind = if self.form.shows_excerpts() && is_hidden_failure(command, outputs) {
             // In these cases, not even an update could make the page show the failure.
             if command.source == Source::Hidden
-                || command.unanswered.is_some()
+                || command.missing_answer.is_some()
                 || !differs
                 || printed.trim().is_empty()
             {
@@ -338,7 +343,22 @@ impl Evaluation {
                 self.explain(command, &printed);
             }
         }
-        self.failures.push(Failure { number: command.number, reason: reason(command, &printed), kind });
+        self.failures.push(Failure {
+            number: command.number,
+            reason: reason(command, &printed, self.form),
+            kind,
+        });
+    }
+
+    /// Reports a command whose new text would have an answer, such as `^C`, that nobody has given. An update writes no
+    /// answer into a page. Nor does it touch a command whose saved output already shows the cancelled prompt.
+    fn invented_answer(&self, command: &Command, differs: bool) -> Option<Finding> {
+        let is_unchanged = self.expects_output && !differs;
+        if self.form.may_omit_answers() || is_unchanged {
+            return None;
+        }
+        let (tool, _) = command.typed.as_ref()?;
+        Some(command.missing_answer?.refusal(*tool).at(command.number))
     }
 
     /// Adds an explanation that names the directive that would have prevented this failure. Each kind of explanation is
@@ -369,7 +389,7 @@ fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
     let shows_last_in_full =
         last.is_some_and(|it| !shows_nothing(&it.expected) && !it.expected.lines().any(is_ellipsis));
     command.source == Source::Hidden
-        || !(states_failure || (shows_last_in_full && command.unanswered.is_none()))
+        || !(states_failure || (shows_last_in_full && command.missing_answer.is_none()))
 }
 
 /// Returns whether a page omits this output as a whole.

@@ -16,9 +16,11 @@ const ACTIVATION: &str = "#! setup loginHSM CO admin password1";
 const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// Returns why a command has failed.
-pub(super) fn reason(command: &Command, printed: &str) -> String {
-    if let Some(problem) = command.unanswered {
-        return problem.to_owned();
+pub(super) fn reason(command: &Command, printed: &str, form: Form) -> String {
+    if let Some(missing) = command.missing_answer
+        && form.may_omit_answers()
+    {
+        return missing.reason_in_page().to_owned();
     }
     let Some(error) = &command.result.error else {
         let line = printed.lines().find(|line| shows_failure(line, command.line()));

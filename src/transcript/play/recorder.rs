@@ -344,6 +344,9 @@ impl Console for Recorder<'_> {
         is_leftover: &dyn Fn(&str) -> bool,
     ) -> Option<Input<String>> {
         let input = self.script.choose_skipping(prompt, is_answer, is_leftover);
+        if matches!(input, None | Some(Input::Ended)) {
+            self.journal.log().note_unanswered(prompt);
+        }
         match &input {
             Some(input) => self.record_input(prompt, by_ref(input)),
             None => self.print(prompt),
@@ -358,6 +361,9 @@ impl Console for Recorder<'_> {
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
         let input = self.script.secret(prompt);
+        if self.script.has_pushed_back() || matches!(input, Input::Ended) {
+            self.journal.log().note_unanswered(prompt);
+        }
         if self.script.has_pushed_back() {
             // The script's next line is not a password, so the prompt is cancelled. That line, and the directives above
             // it, are recorded when a later prompt takes the line.

@@ -45,6 +45,9 @@ pub struct Playback {
     /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
     /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
     pub(crate) unsafe_step: Option<usize>,
+    /// One finding for each command at whose prompt `text` has an answer that neither the file nor an option has given.
+    /// These concern only `--update`, because `record` is meant to show what a pipe would do.
+    pub(crate) invented_answers: Vec<Finding>,
     /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,
     /// The edits that turn the old text into `text`. Each old line lies in exactly one `Same` or `Removed`.
@@ -96,6 +99,7 @@ impl Playback {
             commands: log.commands.len(),
             has_hidden_command: log.commands.iter().any(|command| command.source == Source::Hidden),
             has_used_stream: log.origins.has_used_stream(),
+            invented_answers: mem::take(&mut evaluation.invented_answers),
             findings,
             changes,
             output_starts,

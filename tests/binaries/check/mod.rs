@@ -15,6 +15,7 @@ mod inputs;
 mod lasting;
 mod lost_steps;
 mod markdown;
+mod missing_answers;
 mod named_cluster;
 mod names;
 mod omissions;

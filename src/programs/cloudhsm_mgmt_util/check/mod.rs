@@ -52,11 +52,11 @@ pub(super) struct CheckArguments {
     hsms: HsmArguments,
 
     /// Show and rewrite the lines that differ, and turn scripts into transcripts. A file is not changed if a line was not
-    /// run, or a command newly fails
+    /// run, a command newly fails, or a confirmation or a password is missing
     #[arg(long)]
     update: bool,
 
-    /// With --update, also accept commands that newly fail
+    /// With --update, also accept commands that newly fail, even for lack of an answer
     #[arg(long, requires = "update")]
     accept_failures: bool,
 

@@ -29,7 +29,7 @@ pub(super) enum Verdict {
 pub(super) enum Mode {
     Check,
     Update,
-    /// An update that also accepts commands which newly fail.
+    /// An update that also accepts commands which newly fail, even for lack of an answer.
     AcceptFailures,
 }
 
@@ -52,7 +52,7 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
     if let Some((number, command)) = played.first_difference() {
         findings.push(FindingKind::Differs(command).at(number));
     }
-    findings.extend(played.findings.iter().cloned());
+    findings.extend(played.invented_answers.iter().chain(&played.findings).cloned());
 
     // A file that has checked nothing must not pass.
     if !played.has_run && played.unplayed.is_empty() {
@@ -87,13 +87,18 @@ pub(super) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> boo
 
 /// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
 pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
+    if mode == Mode::AcceptFailures {
+        findings.retain(|finding| !matches!(finding.kind, FindingKind::WouldInventAnswer(_)));
+    }
+
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
     let has_severity = |severity| has(&|kind| kind.severity() == severity);
     // A command that newly fails blocks an update until the user passes `--accept-failures`. That option is not
-    // suggested if the page has no place to show the failure, because the update is then refused anyway.
+    // suggested if the page has no place to show the failure, because the update is then refused anyway. Nor is it
+    // suggested if an answer is missing, because that may be the cause of all the failures.
     let needs_accept_failures = mode == Mode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
-        && !has(&|kind| *kind == FindingKind::NoPlaceForFailure);
+        && !has(&|kind| matches!(kind, FindingKind::NoPlaceForFailure | FindingKind::WouldInventAnswer(_)));
 
     let verdict = if has_severity(Severity::Error) {
         Verdict::Invalid

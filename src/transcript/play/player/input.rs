@@ -13,7 +13,6 @@ use crate::console::{Console, Input, Screen};
 use crate::testbed::directive_summary;
 use crate::transcript::compare::failure_words::shows_failure;
 use crate::transcript::compare::part::Strictness;
-use crate::transcript::finding::NO_PASSWORD;
 use crate::transcript::journal::Command;
 use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, is_command_input, is_confirmation, is_password_prompt, option_answer,
@@ -24,9 +23,6 @@ use crate::transcript::parsed::Source;
 /// The screen of a session that is played as a human's. The real size is not known, so this screen is large enough that
 /// nothing is condensed to fit it.
 const SCREEN: Screen = Screen { rows: 10_000, columns: 1_000 };
-
-const NO_CONFIRMATION: &str =
-    "the confirmation was not answered; this is no test cluster, so that needs --yes";
 
 /// The console of one of several sessions that read from the same player.
 pub(crate) struct SharedPlayer<'p, S>(pub(crate) &'p RefCell<Player<S>>);
@@ -138,12 +134,14 @@ impl<S: Stage> Player<S> {
     /// Handles a prompt that the transcript does not answer. An option such as `--yes` may answer it. Otherwise the
     /// prompt gets Ctrl-C if more commands follow, so that the session continues, and Ctrl-D if none does.
     fn answer_by_option_or_cancel(&mut self, prompt: &str) -> Input<String> {
+        if let Some(answer) = option_answer(prompt, self.options) {
+            self.journal.print(&format!("{prompt}{answer}\n"));
+            return Input::Given(answer.to_owned());
+        }
+
+        self.journal.log().note_unanswered(prompt);
         let has_command = (self.next..self.end).any(|at| matches!(self.kind(at), LineKind::Command(_)));
-        let (key, input) = match option_answer(prompt, self.options) {
-            Some(answer) => (answer, Input::Given(answer.to_owned())),
-            None if has_command => ("^C", Input::Interrupted),
-            None => ("^D", Input::Ended),
-        };
+        let (key, input) = if has_command { ("^C", Input::Interrupted) } else { ("^D", Input::Ended) };
         self.journal.print(&format!("{prompt}{key}\n"));
         input
     }
@@ -216,19 +214,17 @@ impl<S: Stage> Player<S> {
     /// Answers a prompt for which the page has no answer, with the password that is known for the command, or by an
     /// option such as `--yes`. Without either, cancels the prompt and records why.
     fn default_answer(&mut self, prompt: &str) -> Input<String> {
-        let (answer, problem) = if is_password_prompt(prompt) {
+        let answer = if is_password_prompt(prompt) {
             let password =
                 self.parsed_lines.get(self.last_command).and_then(|parsed| parsed.password.as_ref());
-            (password.map(Secret::expose), Some(NO_PASSWORD))
+            password.map(Secret::expose)
         } else {
-            (option_answer(prompt, self.options), is_confirmation(prompt).then_some(NO_CONFIRMATION))
+            option_answer(prompt, self.options)
         };
         if let Some(answer) = answer {
             return Input::Given(answer.to_owned());
         }
-        if let Some(command) = self.journal.log().running() {
-            command.unanswered = problem;
-        }
+        self.journal.log().note_unanswered(prompt);
         Input::Interrupted
     }
 
