@@ -5,6 +5,7 @@
 //! `hsmd exec`.
 
 use std::env;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use super::{CLIENT_FILE, CONSOLE_FILE, ConfigureError, ReplaceError};
@@ -59,9 +60,15 @@ pub fn describe_config_error(error: &ConfigError) -> String {
         return format!("{error}\nName the configuration file in it: {console}, or for cloudhsm-cli {cli}");
     }
     if path.is_dir() {
-        return format!(
-            "{error}\nThis directory lacks the configuration file that a cluster's directory has"
-        );
+        return match path.join(CONFIG).symlink_metadata() {
+            // If the user may not enter the directory, nothing is known about the files in it.
+            Err(cause) if cause.kind() == io::ErrorKind::PermissionDenied => {
+                files::unreadable(path)(cause).to_string()
+            }
+            Ok(_) | Err(_) => {
+                format!("{error}\nThis directory lacks the configuration file that a cluster's directory has")
+            }
+        };
     }
     if !file.is_missing() {
         return error.to_string();

@@ -3,6 +3,7 @@
 use std::fs;
 
 use testutils::cluster::Cluster;
+use testutils::needs;
 use testutils::process::{Exited, run};
 
 use crate::hints::followed_hints::shell;
@@ -56,6 +57,20 @@ fn a_directory_without_the_file_is_an_error() {
         );
     }
     beside(&cluster, &SYNTAX_CHECK.replace("DIR", "cluster/hsm0")).with_code(2);
+}
+
+#[test]
+fn a_directory_that_the_user_may_not_enter_gives_only_that_error() {
+    needs!("unshare");
+    let cluster = with_inputs(Cluster::new(1));
+    for mode in ["000", "400"] {
+        for line in OLD_TOOLS.into_iter().chain([CLI]).map(|line| line.replace("DIR", "closed")) {
+            // In a user namespace of its own, even root is subject to the permissions.
+            let script = format!("mkdir -m {mode} closed; trap 'rmdir closed' EXIT; unshare --user {line}");
+            let log = beside(&cluster, &script).with_code(2).stderr;
+            assert!(log.ends_with(": closed: Permission denied\n"), "{mode}: {line}: {log}");
+        }
+    }
 }
 
 #[test]
