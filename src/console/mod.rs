@@ -286,14 +286,15 @@ pub trait Console {
     /// Passes each later `#!` directive to `listener`, just before the line that follows it takes effect.
     fn on_comment(&mut self, _listener: OnComment) {}
 
-    /// Tells the console that this is a test cluster. A terminal then completes its directives.
+    /// Tells the console which directives the cluster accepts. On a test cluster, a terminal then completes them.
     fn support_directives(&mut self, _support: DirectiveSupport) {}
 
     /// Names the directives of a test cluster after the output of `help`. Only a terminal does this.
     fn mention_directives(&mut self) {}
 
     /// Looks through the input that has already arrived for a directive that `is_wanted` accepts. If there is one, it
-    /// goes to the listener, after the directives right above it. Only scripts do this, and they never wait.
+    /// goes to the listener, after the directives right above it. Only scripts do this, and they never wait. If the
+    /// cluster is known not to accept all directives, a script only warns that the directive does not run.
     fn skip_to_directive(&mut self, _is_wanted: fn(&str) -> bool) {}
 
     /// Continues reading after the listener of [`on_comment`](Self::on_comment) has ended a session. The remaining

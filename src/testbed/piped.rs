@@ -114,21 +114,21 @@ impl Piped {
             weak.upgrade().is_none_or(|listener| listener.on_comment(line))
         }));
 
-        if listener.testbed.supports_directives() {
-            let weak = Rc::downgrade(&listener);
-            let servers = move || weak.upgrade().map_or(0, |it| it.testbed.injectors.borrow().len());
-            console.support_directives(DirectiveSupport {
-                summary: help::summary(),
-                complete: Rc::new(move |text| help::complete(text, servers())),
-                has_failed: Rc::clone(&listener.has_failed),
-                is_session_start: Directive::is_session_start,
-                safeguards: listener.testbed.is_lasting().then(|| Safeguards {
-                    is_deletion: Directive::is_deletion,
-                    is_setup: Directive::is_setup,
-                    left_out: Rc::clone(&listener.left_out),
-                }),
-            });
-        }
+        let accepts_all = listener.testbed.supports_directives();
+        let weak = Rc::downgrade(&listener);
+        let servers = move || weak.upgrade().map_or(0, |it| it.testbed.injectors.borrow().len());
+        console.support_directives(DirectiveSupport {
+            summary: help::summary(),
+            complete: Rc::new(move |text| help::complete(text, servers())),
+            has_failed: Rc::clone(&listener.has_failed),
+            accepts_all,
+            is_session_start: Directive::is_session_start,
+            safeguards: (accepts_all && listener.testbed.is_lasting()).then(|| Safeguards {
+                is_deletion: Directive::is_deletion,
+                is_setup: Directive::is_setup,
+                left_out: Rc::clone(&listener.left_out),
+            }),
+        });
         Self(listener)
     }
 
@@ -243,11 +243,10 @@ impl Listener {
     /// After `quit`, looks further down the script for a directive that begins another session, which `record` would
     /// run too.
     ///
-    /// This is done only on a cluster that accepts all directives. Elsewhere, `quit` is the end, because operators keep
-    /// commands below it that must not run. The search does not wait for input, so a pipe must send `quit` and the
-    /// directive together.
+    /// That session runs only on a cluster that accepts all directives, and elsewhere gets a warning. The search does not
+    /// wait for input, so a pipe must send `quit` and the directive together.
     fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
-        if self.testbed.supports_directives() && console.ended_by().is_none() && !console.is_lost() {
+        if console.ended_by().is_none() && !console.is_lost() {
             console.skip_to_directive(Directive::is_session_start);
         }
         self.stop.take()

@@ -5,6 +5,9 @@
 //!
 //! * At a prompt that gets no answer, a directive that deletes a key or a user waits until the command has ended.
 //! * Below `quit`, no session starts if a command above that session is left out.
+//!
+//! Unless the cluster accepts all directives, no session starts below `quit` at all, because operators keep commands
+//! there that must not run. A test cluster would run that session, so the script warns.
 
 use std::collections::VecDeque;
 use std::io::{Read, Write};
@@ -12,12 +15,15 @@ use std::io::{Read, Write};
 use super::input::Waiting;
 use super::{EchoedBy, MAX_SKIPPED, Script};
 use crate::console::line::{RawLine, is_directive, starts_with_hash};
-use crate::console::{DirectiveSupport, Safeguards};
+use crate::console::{Console, DirectiveSupport, Safeguards, make_safe_for_expect, report};
+
+const SESSION_NOT_RUN: &str = "the session that begins here does not run, because on a lasting cluster nothing runs \
+    below quit or exit; to run it, move it above that line";
 
 /// The directives that a script has read, but not run yet.
 #[derive(Default)]
 pub(super) struct Directives {
-    /// `None` unless the cluster accepts all directives.
+    /// `None` if the script knows nothing about its cluster, as in a syntax check.
     pub(super) support: Option<DirectiveSupport>,
     /// The directives above the next line. They take effect only when that line is consumed, because a prompt may just
     /// peek at it.
@@ -91,7 +97,8 @@ impl<R: Read, W: Write> Script<R, W> {
         !(line.trim().is_empty() || starts_with_hash(line) || (self.is_answer)(line) || is_ending)
     }
 
-    /// Searches the lines below `quit` for a directive that begins another session, and returns whether there is one.
+    /// Searches the lines below `quit` for a directive that begins another session, and returns whether that session is to
+    /// run.
     pub(super) fn find_next_session(&mut self) -> bool {
         let is_start = self.directives.support.as_ref().map(|support| support.is_session_start);
         is_start.is_some_and(|is_start| self.find_directive(is_start))
@@ -108,8 +115,14 @@ impl<R: Read, W: Write> Script<R, W> {
     }
 
     /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
-    /// one. That directive and those right above it are then in `found`, and the safeguards know of a skipped command.
+    /// one that is to run. That directive and those right above it are then in `found`, and the safeguards know of a
+    /// skipped command.
     fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
+        if self.directives.support.as_ref().is_some_and(|support| !support.accepts_all) {
+            self.warn_of_session_below(is_wanted);
+            return false;
+        }
+
         let mut first_skipped = None;
         let mut first_directive = None;
         for _ in 0..MAX_SKIPPED {
@@ -137,6 +150,25 @@ impl<R: Read, W: Write> Script<R, W> {
         }
         self.directives.found.clear();
         false
+    }
+
+    /// Warns of the first line below `quit` that `is_start` accepts.
+    fn warn_of_session_below(&mut self, is_start: fn(&str) -> bool) {
+        let Some(name) = self.name().map(str::to_owned) else { return };
+        // The rest of standard input may be meant for the next program, so a mere warning must not consume it.
+        let is_on_stdin = !self.is_in_named_source() || files::is_standard_input(&name);
+        let waiting = if is_on_stdin { Waiting::OnlyBuffered } else { Waiting::Never };
+
+        for _ in 0..MAX_SKIPPED {
+            match self.next(waiting) {
+                RawLine::Line(line) if is_start(&line) => {
+                    let warning = format!("{name}:{}: warning: {SESSION_NOT_RUN}", self.line_number);
+                    return report(&make_safe_for_expect(&warning));
+                }
+                RawLine::Line(_) | RawLine::Rejected(..) => {}
+                RawLine::End => return,
+            }
+        }
     }
 
     fn note_left_out(&self, line_number: Option<usize>) {

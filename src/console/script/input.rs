@@ -27,6 +27,8 @@ pub(super) enum Waiting {
     Allowed,
     /// If more input would have to be waited for, the read reports the end of input. An incomplete line is dropped.
     Never,
+    /// Like `Never`, but the read ends with the buffer, even if more input has arrived.
+    OnlyBuffered,
 }
 
 impl<R: Read, W: Write> Script<R, W> {
@@ -46,7 +48,12 @@ impl<R: Read, W: Write> Script<R, W> {
         let mut bytes_read = 0_usize;
 
         loop {
-            if waiting == Waiting::Never && self.would_wait() {
+            let must_end = match waiting {
+                Waiting::Allowed => false,
+                Waiting::Never => self.would_wait(),
+                Waiting::OnlyBuffered => self.input.buffer().is_empty(),
+            };
+            if must_end {
                 return RawLine::End;
             }
             let Some(&first) = self.fill_buffer().first() else { break };

@@ -9,7 +9,7 @@ use std::rc::Rc;
 use super::Terminal;
 use crate::console::{Candidate, Complete, Completion, Input, OnComment};
 
-/// What a console needs to know about the directives of a test cluster, mostly to help a person at a terminal.
+/// What a console needs to know about the directives that its cluster accepts, mostly to help a person at a terminal.
 #[non_exhaustive]
 pub struct DirectiveSupport {
     /// The text that follows the output of `help`.
@@ -19,6 +19,9 @@ pub struct DirectiveSupport {
     /// Set when a directive has failed but the session continues. The terminal then drops the rest of a paste, and
     /// clears this flag.
     pub has_failed: Rc<Cell<bool>>,
+    /// Whether the cluster accepts all directives, as a test cluster does. If not, a terminal offers none, and a script
+    /// begins no session below `quit`.
+    pub(crate) accepts_all: bool,
     /// Tells a script whether a line is a directive that begins another session.
     pub(crate) is_session_start: fn(&str) -> bool,
     /// Set for a lasting cluster that accepts directives. A test cluster has nothing to lose.

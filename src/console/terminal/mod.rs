@@ -272,6 +272,9 @@ impl Console for Terminal {
     }
 
     fn support_directives(&mut self, support: DirectiveSupport) {
+        if !support.accepts_all {
+            return;
+        }
         if let Some(editor) = &mut self.editor {
             editor.extend_completion(|commands| {
                 with_directive_completion(commands, Rc::clone(&support.complete))

@@ -1,5 +1,6 @@
 //! The management console as a program: its start, its configuration, its scripts and its exit codes.
 
+mod below_quit;
 mod cluster_directory;
 mod commands;
 mod debug_log;
