@@ -211,8 +211,12 @@ impl Translation {
 
     /// Returns the assumptions that the user should verify, in the form of [`Self::unresolved`].
     pub(crate) fn warnings(&self) -> Vec<(usize, usize, String)> {
-        let about_first_lines = shebang::warnings(&self.sources).into_iter();
-        let mut found: Vec<_> = about_first_lines.map(|(script, warning)| (script, 1, warning)).collect();
+        const LEAK: &str = "in the translation, this script's variables and working directory reach the scripts after \
+            it, and may change what those do; to keep them apart, translate each script separately";
+
+        let leak = self.first_leaking_script().map(|script| (script, LEAK.to_owned()));
+        let about_whole_scripts = shebang::warnings(&self.sources).into_iter().chain(leak);
+        let mut found: Vec<_> = about_whole_scripts.map(|(script, warning)| (script, 1, warning)).collect();
         for (script, _, session) in self.all_sessions() {
             for step in &session.steps {
                 found.extend(step.warnings.iter().map(|warning| (script, step.number, warning.clone())));

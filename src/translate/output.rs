@@ -94,8 +94,7 @@ impl Translation {
                 text = rest.to_owned();
             }
             let is_followed = remembers_failure || index + 1 < self.sources.len();
-            // A later script's shebang is only a comment, so a command has to turn on its `-e`.
-            let needs_errexit = index > 0 && Shebang::of(source).has_errexit();
+            let needs_errexit = needs_errexit(index, source);
             if needs_errexit {
                 text.insert_str(0, SET_ERREXIT);
             }
@@ -130,6 +129,15 @@ impl Translation {
         format!("{shebang}\n{stop}{}{body}", self.prelude(&body))
     }
 
+    /// Returns the index of the first shell script whose variables and working directory reach a later script, because
+    /// [`shell_script`](Self::shell_script) gives it no subshell.
+    pub(super) fn first_leaking_script(&self) -> Option<usize> {
+        let (_last, followed) = self.sources.split_last()?;
+        followed.iter().enumerate().position(|(index, source)| {
+            source.shell.as_ref().is_some_and(|shell| !shell.has_exit && !needs_errexit(index, source))
+        })
+    }
+
     /// Returns the lines that check the required variables and define the functions that `body` uses.
     pub(super) fn prelude(&self, body: &str) -> String {
         // The body refers to a variable as `"$NAME"`, so the name lies between a dollar sign and the next quote.
@@ -156,6 +164,12 @@ impl Variable {
         let meaning = substitute(&meaning, |variable| variable.name.to_owned()).replace(is_special, "_");
         format!(": \"${{{}:?must be {meaning}}}\"\n", self.name)
     }
+}
+
+/// Returns whether a command has to turn on the `-e` of the script at this index. The shebang of any script but the first
+/// is only a comment in the translation.
+fn needs_errexit(index: usize, source: &Source) -> bool {
+    index > 0 && Shebang::of(source).has_errexit()
 }
 
 /// Wraps a script so that its `exit` and its options affect only that script. If it fails, no later script runs.

@@ -158,8 +158,32 @@ fn any_other_difference_gets_a_warning() {
             "2:1: warning: the translation runs this script with the first script's option -e\n",
         ),
     ] {
-        assert_eq!(translate(&[&script(first, ""), &script(second, ""), COMMANDS]).1.stderr, warning);
+        let files = [&script(first, "exit 0"), &script(second, "exit 0"), COMMANDS];
+        assert_eq!(translate(&files).1.stderr, warning);
     }
+}
+
+#[test]
+fn one_warning_names_the_first_script_whose_variables_reach_a_later_one() {
+    let open = script("/bin/sh", "NAME=${NAME:-bob}");
+    let exiting = script("/bin/sh", "NAME=bob; exit 0");
+    let stopping = script("/bin/sh -e", "NAME=bob");
+    let last = script("/bin/sh", "echo name=${NAME:-app}");
+    for (files, warned) in [
+        ([open.as_str(), &open, &last], Some("old")),
+        ([&stopping, COMMANDS, &last], Some("old")),
+        ([&exiting, &open, &last], Some("2")),
+        ([&exiting, &stopping, &last], None),
+        ([COMMANDS, COMMANDS, &last], None),
+    ] {
+        let log = translate(&files).1.stderr;
+        let warnings = log.lines().filter(|line| line.contains("translate each script separately"));
+        let names: Vec<_> = warnings.filter_map(|line| line.split(':').next()).collect();
+
+        assert_eq!(names, warned.as_slice(), "{log}");
+        assert_eq!(run_with(DIRECTLY, &files).with_code(0).stdout.contains("name=bob"), warned.is_some());
+    }
+    assert!(translate(&[&open, COMMANDS]).1.stderr.contains("working directory"));
 }
 
 #[test]
