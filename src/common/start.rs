@@ -1,8 +1,8 @@
-//! Advice on how to start the HSMs, for a tool that has reached none of them.
+//! Advice on how to start the HSMs, for a tool that cannot reach them.
 
 use std::path::Path;
 
-use crate::sanitize::shell_argument;
+use super::daemon_control::{UNIT_DIRECTORY, belongs_to_unit, is_unit_set_up, start_command};
 use client::Error;
 use client::cluster::{Dial, Owner};
 use hsmd::storage::directory::hsm_directories;
@@ -29,10 +29,16 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     let directory = certificate.with_file_name("");
     let directory =
         if directory == Path::new("") { Path::new(".") } else { directory.components().as_path() };
-    Some(match hsm_directories(directory) {
-        Ok(_) => format!("`hsmd start {}` starts the HSMs, if they are stopped", shell_argument(directory)),
-        Err(_) => "`hsmd start DIR` starts the HSMs of a cluster's directory, if they are stopped".to_owned(),
-    })
+    if hsm_directories(directory).is_ok() || belongs_to_unit(directory) {
+        return Some(format!("`{}` starts the HSMs, if they are stopped", start_command(directory)));
+    }
+
+    let mut advice =
+        "`hsmd start DIR` starts the HSMs of a cluster's directory, if they are stopped".to_owned();
+    if is_unit_set_up() {
+        advice.push_str(&format!("; for {UNIT_DIRECTORY}, use systemctl instead"));
+    }
+    Some(advice)
 }
 
 /// Returns the [`start_advice`] if a client could not connect because no HSM has responded. `seeds` are the configured

@@ -1,6 +1,7 @@
 //! Explains on standard error why a session did not start. Standard output has only the lines that AWS's own
 //! `cloudhsm_mgmt_util` prints, which give no reason.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use client::cluster::{Cluster, Dial, DiscoveryError, Server};
@@ -8,8 +9,9 @@ use files::config::ServerConfig;
 
 use crate::common::start_advice;
 use crate::configure::update_command;
+use crate::console::make_safe_for_expect;
 
-/// Returns one line for each reason, and one with advice. `config` is the path of the configuration file, if there is
+/// Returns one line for each reason, and then the advice. `config` is the path of the configuration file, if there is
 /// one.
 pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
     if let Some((one, other)) = cluster.duplicate_servers() {
@@ -18,7 +20,13 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
     let (reached, missing): (Vec<_>, Vec<_>) =
         cluster.servers().iter().partition(|server| server.is_connected());
     let mut lines = reasons(&missing);
-    lines.extend(advice(reached.first().copied(), &missing, config));
+    match reached.first() {
+        None => lines.extend(advice_without_any(&missing, config)),
+        Some(reached) => {
+            lines.extend(starts(&missing));
+            lines.push(advice_to_go_without(&missing, reached, config));
+        }
+    }
     lines
 }
 
@@ -48,24 +56,32 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
     reasons.into_iter().map(line).collect()
 }
 
-/// Returns what to do about the `missing` servers. `reached` is one of the servers that did connect, if any did.
-fn advice(reached: Option<&Server>, missing: &[&Server], config: Option<&Path>) -> Option<String> {
-    let Some(reached) = reached else {
-        let dial = missing.first()?.dial();
-        let start = start_advice(&dial, missing.iter().map(|server| server.down_reason()))?;
-        let Some(path) = config else { return Some(start) };
-        let command = update_command(path, "<address of an HSM>", Some(dial.port));
-        return Some(format!("{start}; if {} is out of date, `{command}` rewrites it", path.display()));
-    };
+/// Returns what to do if all servers are `missing`.
+fn advice_without_any(missing: &[&Server], config: Option<&Path>) -> Option<String> {
+    let dial = missing.first()?.dial();
+    let start = start_advice(&dial, missing.iter().map(|server| server.down_reason()))?;
+    let Some(path) = config else { return Some(start) };
+    let command = update_command(path, "<address of an HSM>", Some(dial.port));
+    Some(format!("{start}; if {} is out of date, `{command}` rewrites it", path.display()))
+}
+
+/// Returns the advice to start those of the `missing` servers that may be stopped, once for each of their clusters.
+fn starts(missing: &[&Server]) -> BTreeSet<String> {
+    let advice = missing.iter().filter_map(|server| start_advice(&server.dial(), [server.down_reason()]));
+    advice.map(|line| make_safe_for_expect(&line)).collect()
+}
+
+/// Returns how to do without the `missing` servers. `reached` is one of the servers that did connect.
+fn advice_to_go_without(missing: &[&Server], reached: &Server, config: Option<&Path>) -> String {
     let (them, are) = if missing.len() == 1 { ("it", "it is") } else { ("them", "they are") };
     let skip_advice = format!("--allow-unreachable starts without {them}");
-    let Some(path) = config else { return Some(skip_advice) };
+    let Some(path) = config else { return skip_advice };
     let dial = reached.dial();
     let command = update_command(path, &dial.hostname, Some(dial.port));
     // The command runs `configure`, which writes every member of the cluster into the file, even a lost HSM. So the
     // lost HSMs must be removed from the cluster first.
-    Some(format!(
+    format!(
         "{skip_advice}; if {are} gone for good, first remove {them} from the cluster (`hsmd cluster remove-member`); then \
          `{command}` replaces the file's servers with the HSMs of that one cluster"
-    ))
+    )
 }

@@ -8,7 +8,7 @@ use hsmd::provisioning::client_files::{
     BundleError, OtherBundle, ReplacedFile, write_bundle_and_report, write_bundle_with_fewer_copies,
 };
 use hsmd::provisioning::clone::clone_cluster_with;
-use hsmd::provisioning::direct_clone::{self, NewClone};
+use hsmd::provisioning::direct_clone::{self, CloneError, NewClone};
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
@@ -21,6 +21,7 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
+use super::taken_address::{retry_once_free, wait_for_addresses_of};
 use super::{backup, ignore_signals, print, warn_of};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
@@ -148,11 +149,13 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             if let Some(file) = from_backup {
                 let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
+                wait_for_addresses_of(&dir.path);
                 warn_of(placement::collision_warning(&dir.path, &new, &backup, first_node, &options));
                 return next::print_start_steps("Created", &dir.path, Users::OfBackup);
             }
 
             let csr = init::cluster_with(&dir.path, &new, &options)?;
+            wait_for_addresses_of(&dir.path);
             warn_of(placement::address_warning(&dir.path, &new, &options));
             match csr {
                 Some(csr) => next::print_csr_steps(&dir.path, &csr),
@@ -199,7 +202,10 @@ fn clone(
     new.host = host;
     new.port = port;
 
-    let members = direct_clone::create(&source, &dir.path, &new)?;
+    let members = retry_once_free(
+        || direct_clone::create(&source, &dir.path, &new),
+        |error| if let CloneError::AddressInUse(address) = error { Some(*address) } else { None },
+    )?;
     next::print_start_steps("Created", &dir.path, Users::OfSource)?;
     next::print_clone_steps(&source, &dir.path, &members)
 }

@@ -1,8 +1,8 @@
 //! `hsmd run`: serves every HSM in a directory until a signal or `hsmd stop` ends it.
 
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::{future, io};
 
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
@@ -14,11 +14,13 @@ use hsmd::process::{self, FileLimitError};
 use hsmd::serving::daemon::Daemon;
 use hsmd::serving::probe::Probe;
 use hsmd::serving::run::{RunError, RunningHsm, StartOptions};
-use hsmd::storage::directory::{self, DirectoryError};
+use hsmd::storage::directory::{self, DirectoryError, STORE};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
 
 use super::detach;
+use super::store_watch::StoreWatch;
+use super::taken_address::LIST_DAEMONS;
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -50,7 +52,7 @@ pub(super) enum DaemonError {
     Hsm(PathBuf, RunError),
     #[error(
         "{directory}: cannot listen on {1}: Address already in use; if another cluster runs there, stop it, or create this one \
-         with other addresses (`hsmd cluster init --net`)",
+         with other addresses (`hsmd cluster init --net`); {LIST_DAEMONS}",
         directory = .0.display()
     )]
     AddressInUse(PathBuf, SocketAddr),
@@ -70,7 +72,7 @@ pub(super) enum DaemonError {
     Signals(io::Error),
 }
 
-/// Serves until SIGTERM, SIGINT or `hsmd stop`.
+/// Serves until SIGTERM, SIGINT or `hsmd stop`. A daemon of `hsmd start` also ends if its store is deleted.
 ///
 /// # Errors
 ///
@@ -88,6 +90,7 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     let mut terminate = listen_to(SignalKind::terminate())?;
     let mut interrupt = listen_to(SignalKind::interrupt())?;
 
+    let store_watch = if options.is_detached { Some(StoreWatch::open(dir)?) } else { None };
     let metrics = listen_for_metrics(options.metrics).await?;
     let daemon = Daemon::new(dir, directories.len());
     let running = start_all(&directories, &options, max_connections, &daemon).await?;
@@ -102,13 +105,26 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     if options.is_detached {
         detach::report_ready();
     }
-    tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {}, () = daemon.stop_requested() => {} }
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+        () = daemon.stop_requested() => {}
+        () = store_deleted(store_watch) => tracing::warn!(target: LOG_TARGET, "{STORE} has been deleted"),
+    }
 
     notify::stopping();
     tracing::info!(target: LOG_TARGET, "stopping");
     stop.cancel();
     stop_all(running).await;
     Ok(())
+}
+
+/// Waits until the store has been deleted. Without a watch, this never returns.
+async fn store_deleted(watch: Option<StoreWatch>) {
+    match watch {
+        Some(watch) => watch.deleted().await,
+        None => future::pending().await,
+    }
 }
 
 /// Raises the limit on open files. If the system allows too few files for the HSMs' `max_connections` settings, returns

@@ -1,6 +1,7 @@
 //! The errors that end `hsmd`.
 
 use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use files::{ReadError, os_error_text, shell_argument};
@@ -26,6 +27,7 @@ use service::run::ServiceError;
 use super::daemon::DaemonError;
 use super::running::ControlError;
 use super::script::ScriptDefect;
+use super::taken_address::LIST_DAEMONS;
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
 
@@ -47,6 +49,11 @@ pub(super) enum HsmdError {
         dir.display()
     )]
     ClusterInTheWay { dir: PathBuf, stop_command: String, commands: String },
+    #[error(
+        "{address} is in use, perhaps by the cluster of this backup; {LIST_DAEMONS}\n\
+         To replace that cluster, stop it first. To run both, create a clone instead:\n  {clone_command}"
+    )]
+    BackupAddressInUse { address: SocketAddr, clone_command: String },
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     #[error("not started: {}", .0.join(", "))]

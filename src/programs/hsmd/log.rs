@@ -55,10 +55,25 @@ pub(super) fn report(error: &HsmdError, format: LogFormat, mut stream: Stream) {
     }
 }
 
+/// Prints a warning to standard error, whatever `RUST_LOG` filters out.
+pub(super) fn warn(warning: &str, format: LogFormat) {
+    match format {
+        LogFormat::Text => {
+            console::report(&console::make_safe_for_expect(&format!("hsmd: warning: {warning}")))
+        }
+        LogFormat::Json => {
+            with_unfiltered_json(Stream::Error, || tracing::warn!(target: LOG_TARGET, "{warning}"))
+        }
+    }
+}
+
 /// Prints an error as a line of the JSON log, whatever `RUST_LOG` filters out.
 fn report_as_json(error: &dyn Display, stream: Stream) {
-    let unfiltered = registry().with(layer(LogFormat::Json, stream));
-    tracing::subscriber::with_default(unfiltered, || tracing::error!(target: LOG_TARGET, "{error}"));
+    with_unfiltered_json(stream, || tracing::error!(target: LOG_TARGET, "{error}"));
+}
+
+fn with_unfiltered_json(stream: Stream, log: impl FnOnce()) {
+    tracing::subscriber::with_default(registry().with(layer(LogFormat::Json, stream)), log);
 }
 
 fn layer<S>(format: LogFormat, stream: Stream) -> Box<dyn Layer<S> + Send + Sync>

@@ -3,6 +3,7 @@
 mod audit;
 mod backup;
 mod child;
+mod clone_options;
 mod cluster;
 mod daemon;
 mod detach;
@@ -21,6 +22,8 @@ mod service;
 mod start;
 mod status;
 mod stop;
+mod store_watch;
+mod taken_address;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -315,6 +318,7 @@ fn ignore_signals() -> Result<(), HsmdError> {
 fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), HsmdError> {
     ignore_signals()?;
     init::hsm(dir, listen, node_id, HashCost::default())?;
+    taken_address::wait_for_addresses_of(dir);
     warn_of(placement::listen_warning(dir, listen));
     next::print_start_steps("Created", dir, Users::New)
 }

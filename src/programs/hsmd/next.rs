@@ -11,6 +11,7 @@ use protocol::device::Member;
 
 use super::error::HsmdError;
 use super::print;
+use crate::common::start_command;
 use crate::dev::temporary_sockets;
 use crate::programs::cloudhsm_mgmt_util;
 use crate::sanitize::shell_argument;
@@ -42,7 +43,7 @@ impl Users {
 /// Prints how to start a cluster and log in. `action` is what was done to the directory, such as `Created`.
 pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Result<(), HsmdError> {
     let pkcs11_config = dir.join(PKCS11_CONFIG);
-    let mut steps = format!("{action} {}\nNext: {}\n", dir.display(), control_command("start", dir));
+    let mut steps = format!("{action} {}\nNext: {}\n", dir.display(), start_command(dir));
     if dir.join(CONFIG).exists() {
         steps.push_str(&format!("and:  cloudhsm_mgmt_util {}\n", console_argument(dir)));
     }
@@ -62,27 +63,6 @@ pub(super) fn print_start_steps(action: &str, dir: &Path, users: Users) -> Resul
         ));
     }
     print(&steps)
-}
-
-/// Returns the command that starts or stops the cluster in a directory. `verb` is `start` or `stop`.
-///
-/// The packages have a systemd unit for one directory. HSMs that `hsmd start` ran there would keep that unit from
-/// starting.
-pub(super) fn control_command(verb: &str, dir: &Path) -> String {
-    const UNIT_FILES: [&str; 2] =
-        ["/usr/lib/systemd/system/hsmd.service", "/lib/systemd/system/hsmd.service"];
-    const UNIT_DIRECTORY: &str = "/var/lib/hsmd";
-    // This directory exists only while systemd manages the machine.
-    const RUNNING_SYSTEMD: &str = "/run/systemd/system";
-
-    let has_unit =
-        Path::new(RUNNING_SYSTEMD).exists() && UNIT_FILES.iter().any(|file| Path::new(file).exists());
-    let is_of_unit = |unit: PathBuf| dir.canonicalize().is_ok_and(|dir| dir == unit);
-    if has_unit && Path::new(UNIT_DIRECTORY).canonicalize().is_ok_and(is_of_unit) {
-        format!("systemctl {verb} hsmd")
-    } else {
-        format!("hsmd {verb} {}", shell_argument(dir))
-    }
 }
 
 /// Prints where a new clone's HSMs are, and how to use them together with the source.
@@ -152,10 +132,10 @@ pub(super) fn print_member_steps(
 ) -> Result<(), HsmdError> {
     let directory = directory.clone().unwrap_or_default();
     print(&format!(
-        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: hsmd start {}\n",
+        "Added {directory} at {}:{}, with the users and keys of the cluster\nNext: {}\n",
         member.hostname,
         member.port,
-        shell_argument(&directory),
+        start_command(&directory),
         directory = directory.display()
     ))
 }

@@ -1,16 +1,20 @@
 //! `hsmd restore`: brings a cluster back from its backup, at the same addresses.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use files::shell_argument;
-use hsmd::provisioning::restore::{RestoreOptions, restore_with};
+use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::restore::{RestoreError, RestoreOptions, restore_with};
 use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
-use super::{backup, ignore_signals, warn_of};
+use super::taken_address::retry_once_free;
+use super::{backup, clone_options, ignore_signals, warn_of};
+use crate::common::stop_command;
 
 #[derive(clap::Args)]
 #[command(
@@ -43,12 +47,32 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
     }
 
     ignore_signals()?;
-    let restored = restore_with(dir, &backup, &options)?;
+    let restored = match retry_once_free(|| restore_with(dir, &backup, &options), taken_address) {
+        Err(RestoreError::AddressInUse(address)) => return Err(arguments.address_in_use(address, &backup)),
+        result => result?,
+    };
     warn_of(restored.collision_warning.as_ref());
     next::print_restoration_steps(dir, &restored)
 }
 
+fn taken_address(error: &RestoreError) -> Option<SocketAddr> {
+    if let RestoreError::AddressInUse(address) = error { Some(*address) } else { None }
+}
+
 impl RestoreArguments {
+    /// Returns the error that says how to create the cluster at other addresses.
+    fn address_in_use(&self, address: SocketAddr, backup: &Backup) -> HsmdError {
+        let Some(options) = clone_options::find(&self.dir, backup, self.first_node) else {
+            return RestoreError::AddressInUse(address).into();
+        };
+        let [dir, file] = [&self.dir, &self.file].map(shell_argument);
+        let mut clone_command = format!("hsmd cluster init {dir} --from-backup {file} {options}");
+        if let Some(key_file) = &self.key_file {
+            clone_command.push_str(&format!(" --key-file {}", shell_argument(key_file)));
+        }
+        HsmdError::BackupAddressInUse { address, clone_command }
+    }
+
     /// Returns the error that says how to replace a cluster. `cluster` is a resolved path, so that the advised `mv`
     /// moves the directory, and not a link to it.
     fn cluster_in_the_way(&self, cluster: &Path) -> HsmdError {
@@ -75,10 +99,6 @@ impl RestoreArguments {
         if let Some(first_node) = self.first_node {
             commands.push_str(&format!(" --first-node {first_node}"));
         }
-        HsmdError::ClusterInTheWay {
-            dir: self.dir.clone(),
-            stop_command: next::control_command("stop", &self.dir),
-            commands,
-        }
+        HsmdError::ClusterInTheWay { dir: self.dir.clone(), stop_command: stop_command(&self.dir), commands }
     }
 }

@@ -1,16 +1,22 @@
 //! `hsmd start`: starts each stopped HSM of a directory in a background process of its own.
 
 use std::io::Write;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
+use files::shell_argument;
 use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
 use hsmd::serving::daemon::DaemonInfo;
+use hsmd::storage::directory::present_hsm_directories;
+use rustix::process::geteuid;
 
 use super::detach::{self, Spawned};
 use super::error::HsmdError;
-use super::log::{LogFormat, report};
+use super::log::{LogFormat, report, warn};
 use super::print;
 use super::running::{find_daemon, in_parallel, take_turn_to_start};
+use super::taken_address::wait_for_addresses_of;
+use crate::common::belongs_to_unit;
 use crate::console::Stream;
 
 pub(super) const DETAILS: &str = "\
@@ -28,7 +34,11 @@ enum Outcome {
 
 pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     let members = list_members(dir)?;
-    let directories: Vec<_> = members.iter().map(|member| member.directory.display().to_string()).collect();
+    // The cluster may be a copy of one that has just been deleted. A new HSM would take that cluster's last daemons for
+    // its fellow members, and fetch their changes of keys. So no HSM starts before the addresses of all are free.
+    wait_for_addresses_of(&cluster_of_member(dir).unwrap_or_else(|| dir.to_owned()));
+
+    let directories: Vec<_> = members.iter().map(|member| member.directory.clone()).collect();
     let outcomes = in_parallel(members, |member| {
         start(member, format).unwrap_or_else(|error| {
             report(&error, format, Stream::Error);
@@ -38,9 +48,14 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
 
     let mut lines = String::new();
     let mut failed = Vec::new();
-    for (hsm, outcome) in directories.into_iter().zip(outcomes) {
+    let mut started = Vec::new();
+    for (directory, outcome) in directories.into_iter().zip(outcomes) {
+        let hsm = directory.display().to_string();
         match outcome {
-            Outcome::Started(id) => lines.push_str(&format!("Started {hsm} (process {id})\n")),
+            Outcome::Started(id) => {
+                lines.push_str(&format!("Started {hsm} (process {id})\n"));
+                started.push(directory);
+            }
             Outcome::AlreadyRunning(daemon) => {
                 let place = daemon.process_id().map(|id| format!("process {id}"));
                 let place = place.as_deref().unwrap_or("in another container");
@@ -49,8 +64,18 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
             Outcome::Failed => failed.push(hsm),
         }
     }
+    if let Some(warning) = owner_warning(dir, &started) {
+        warn(&warning, format);
+    }
     print(&lines)?;
     if failed.is_empty() { Ok(()) } else { Err(HsmdError::NotStarted(failed)) }
+}
+
+/// If `dir` is the directory of a cluster's member, returns the directory of that cluster.
+fn cluster_of_member(dir: &Path) -> Option<PathBuf> {
+    let member = dir.canonicalize().ok()?;
+    let parent = member.parent()?;
+    present_hsm_directories(parent).contains(&member).then(|| parent.to_owned())
 }
 
 fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> {
@@ -78,4 +103,27 @@ fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> 
     // If standard error is closed, the messages are lost.
     let _ = Stream::Error.write_all(messages.as_bytes());
     Ok(process_id.map_or(Outcome::Failed, Outcome::Started))
+}
+
+/// Returns a warning if root has started another user's HSMs. Their control sockets then belong to root, so that user
+/// cannot connect to them.
+fn owner_warning(dir: &Path, started: &[PathBuf]) -> Option<String> {
+    const ROOT: u32 = 0;
+    if !geteuid().is_root() {
+        return None;
+    }
+    let mut owners = started.iter().flat_map(|hsm| hsm.metadata()).map(|directory| directory.uid());
+    let owner = owners.find(|owner| *owner != ROOT)?;
+
+    let argument = shell_argument(dir);
+    let proper_start = if belongs_to_unit(dir) {
+        "`systemctl restart hsmd`".to_owned()
+    } else {
+        format!("as that user `hsmd start {argument}`")
+    };
+    Some(format!(
+        "{}: its owner, user {owner}, can neither stop nor back up the HSMs that root has started; run \
+         `hsmd stop {argument}`, and then {proper_start}",
+        dir.display()
+    ))
 }

@@ -4,7 +4,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use files::shell_argument;
 use hsmd::provisioning::member_list::{MemberDefect, list_members};
 use hsmd::serving::control::{self, ControlRequest};
 use hsmd::serving::daemon::DaemonInfo;
@@ -14,6 +13,7 @@ use hsmd::storage::directory::{DirectoryError, STORE};
 use super::error::HsmdError;
 use super::print;
 use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
+use crate::common::{belongs_to_unit, start_command, stop_command};
 
 pub(super) const DETAILS: &str = "\
 The HSMs finish the requests that they have received.
@@ -101,9 +101,12 @@ fn check_scope(daemon: &DaemonInfo, hsm: &Path, dir: &Path, members: &[PathBuf])
         // The cluster's directory is the HSM's parent, unless the HSM has been moved. Prefer the user's spelling.
         let parents = [hsm.parent().map(Path::to_owned), hsm.join("..").canonicalize().ok()];
         let cluster = parents.into_iter().flatten().find(|parent| daemon.was_started_on(parent));
-        let remedy = match (cluster.map(shell_argument), daemon.process_id()) {
+        let remedy = match (cluster, daemon.process_id()) {
+            (Some(cluster), _) if belongs_to_unit(&cluster) => format!("run `{}`", stop_command(&cluster)),
             (Some(cluster), _) => format!(
-                "run `hsmd stop {cluster}`. After that, `hsmd start {cluster}` gives each HSM its own process"
+                "run `{}`. After that, `{}` gives each HSM its own process",
+                stop_command(&cluster),
+                start_command(&cluster)
             ),
             (None, Some(id)) => {
                 format!("run `kill {id}`, because this HSM has left that cluster's directory")

@@ -127,3 +127,27 @@ fn hsms_on_one_host_keep_the_interface_that_the_operator_chose() {
         }
     }
 }
+
+#[test]
+fn beside_its_running_cluster_a_restoration_advises_a_command_that_collides_with_nothing() {
+    let (net, _) = unused_net();
+    for (addresses, options, first_member) in [
+        (format!("--net {net}.0"), "", "4 127.0."),
+        (format!("--host {net}.9"), "--first-node 70", &format!("70 {net}.9:")),
+    ] {
+        let home = Cluster::new(1);
+        let script = format!(
+            "hsmd cluster init prod --nodes 2 {addresses} --port {port}; hsmd start prod
+             hsmd cluster clone prod dr --port {port}; hsmd backup prod 'my backup' --key-file 'its key'
+             hsmd restore 'the copy' 'my backup' --key-file 'its key' {options}",
+            port = unused_ports(2)
+        );
+        let log = beside(&home, &script).with_code(1).stderr;
+
+        let created = beside(&home, log.lines().last().unwrap()).with_code(0);
+
+        assert_eq!(created.stderr, "", "{log}");
+        let members = members(&home, "the copy");
+        assert!(members.len() == 2 && members[0].starts_with(first_member), "{members:?}");
+    }
+}

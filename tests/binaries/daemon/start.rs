@@ -237,10 +237,9 @@ fn a_log_that_is_a_link_or_no_file_is_not_written_and_prevents_no_start() {
 }
 
 #[test]
-fn the_printed_id_ends_a_daemon_whose_directory_was_deleted() {
+fn the_printed_id_ends_a_daemon() {
     let cluster = Cluster::new(1);
     let id = start(&cluster)[0];
-    fs::remove_dir_all(cluster.path("")).unwrap();
 
     send_signal(id, "TERM");
 
@@ -317,22 +316,31 @@ fn a_stale_socket_that_the_owner_may_not_use_prevents_neither_stop_nor_start() {
 }
 
 #[test]
-fn the_cluster_of_the_systemd_unit_is_started_and_stopped_with_systemctl() {
-    needs!("unshare");
-    let home = Cluster::new(1);
-    let script = format!(
-        "mkdir -p unit/systemd/system; touch unit/systemd/system/hsmd.service
-         mount -t tmpfs tmpfs /var/lib; mount -t tmpfs tmpfs /run; mount --bind unit/systemd /lib/systemd
-         hsmd cluster init /var/lib/private/hsmd --net {}.0; ln -s private/hsmd /var/lib/hsmd
-         hsmd backup /var/lib/hsmd backup; mkdir -p /run/systemd/system
-         hsmd restore /var/lib/hsmd backup 2>&1 | tee refusal; tail -n 2 refusal | sh -e; hsmd restore other backup",
-        unused_net().0
-    );
+fn the_console_first_advises_starting_the_stopped_hsms_of_each_cluster() {
+    let cluster = Cluster::new(3);
+    let (net, port) = unused_net();
+    let line = format!("hsmd cluster clone cluster dr --net {net}.0 --port {port}; hsmd start cluster/hsm1");
+    beside(&cluster, &line).with_code(0);
 
-    let printed =
-        beside(&home, &format!("unshare --map-root-user --mount sh -ec '{script}'")).with_code(0).stdout;
+    let log = beside(&cluster, "cloudhsm_mgmt_util cluster dr -c quit").stderr;
 
-    let steps: Vec<_> = printed.lines().filter_map(|line| line.strip_prefix("Next: ")).collect();
-    assert_eq!(steps, ["hsmd start /var/lib/private/hsmd", "systemctl start hsmd", "hsmd start other"]);
-    assert!(printed.contains("stop it with `systemctl stop hsmd`"), "{printed}");
+    let (advice, _) = log.split_once("--allow-unreachable").unwrap();
+    let commands: Vec<_> = advice.split('`').skip(1).step_by(2).collect();
+    assert_eq!(commands.len(), 2, "{log}");
+    beside(&cluster, &format!("{}; cloudhsm_mgmt_util cluster dr -c quit", commands.join("; "))).with_code(0);
+}
+
+#[test]
+fn root_is_warned_once_if_it_has_started_the_hsms_of_another_user() {
+    let cluster = Cluster::new(2);
+    // Only root can give a directory to another user, and nobody else gets the warning.
+    let is_root = beside(&cluster, "chown -R 1234:5678 cluster").code == Some(0);
+
+    for format in ["text", "json"] {
+        let start = format!("RUST_LOG=off hsmd start cluster --log-format {format}");
+        let log = beside(&cluster, &format!("{start}; {start}; hsmd stop cluster")).with_code(0).stderr;
+
+        assert_eq!(log.matches("user 1234").count(), usize::from(is_root), "{log}");
+        assert_eq!(serde_json::from_str::<Value>(&log).is_ok(), is_root && format == "json", "{log}");
+    }
 }

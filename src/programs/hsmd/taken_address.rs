@@ -1,0 +1,72 @@
+//! Waits briefly for addresses that are taken.
+//!
+//! The daemons of a deleted cluster keep their addresses until they [notice the deletion](super::store_watch). A script
+//! may create and start the next cluster sooner than that.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use hsmd::serving::socket::is_served;
+use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
+use tokio::net::TcpSocket;
+
+/// The advice for an address that stays taken.
+pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";
+
+/// How long a command waits for all its addresses together.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Waits until each HSM of a directory either runs or has a free address, or until the timeout. An HSM whose settings
+/// cannot be read is passed over.
+pub(super) fn wait_for_addresses_of(dir: &Path) {
+    let deadline = Instant::now() + TIMEOUT;
+    for hsm in hsm_directories(dir).unwrap_or_else(|_| present_hsm_directories(dir)) {
+        if let Ok(settings) = read_settings(&hsm) {
+            wait_until(deadline, || is_free(settings.listen) || is_served(&hsm).unwrap_or_default());
+        }
+    }
+}
+
+/// Calls `create`. If that fails because an address is taken, and the address becomes free before the timeout, calls it
+/// again. `taken_address` returns the address of such an error.
+pub(super) fn retry_once_free<T, E>(
+    create: impl Fn() -> Result<T, E>,
+    taken_address: fn(&E) -> Option<SocketAddr>,
+) -> Result<T, E> {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        let result = create();
+        let Some(address) = result.as_ref().err().and_then(taken_address) else { return result };
+        if !wait_until(deadline, || is_free(address)) {
+            return result;
+        }
+    }
+}
+
+/// Returns whether the condition has come true before the deadline.
+fn wait_until(deadline: Instant, condition: impl Fn() -> bool) -> bool {
+    while Instant::now() < deadline {
+        if condition() {
+            return true;
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    false
+}
+
+/// Returns whether no program listens at an address. An address that this host lacks counts as free, because waiting
+/// would not help.
+fn is_free(address: SocketAddr) -> bool {
+    !bind_without_listening(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
+}
+
+/// A socket that does not listen takes no client's connection, and keeps no HSM from starting meanwhile.
+fn bind_without_listening(address: SocketAddr) -> io::Result<()> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)
+}
