@@ -9,6 +9,8 @@ const BUILD_JAR: &str = r#""$PROJECT/tests/applications/jar.sh""#;
 /// The classes that run apart from the others, so that no run is near the limit of a wait.
 const ALGORITHMS: &str = ".*(Cipher|Signature)Test";
 const PROVIDER: &str = ".*ProviderTest";
+const SEQUENCES: &str = ".*SequenceTest";
+const OUTAGES: &str = ".*OutageTest";
 
 /// Returns the report of the JUnit tests that these arguments select.
 fn run_junit(selection: &str) -> String {
@@ -34,9 +36,21 @@ fn the_junit_tests_of_the_provider_pass() {
 }
 
 #[test]
+fn the_junit_tests_of_random_call_sequences_pass() {
+    needs!("java", "junit", "python");
+    run_junit(&format!("--include-classname '{SEQUENCES}'"));
+}
+
+#[test]
+fn the_junit_tests_of_outages_pass() {
+    needs!("java", "junit", "python");
+    run_junit(&format!("--include-classname '{OUTAGES}'"));
+}
+
+#[test]
 fn the_other_junit_tests_and_the_example_pass() {
     needs!("java", "junit", "python");
-    let report = run_junit(&format!("--exclude-classname '{ALGORITHMS}|{PROVIDER}'"));
+    let report = run_junit(&format!("--exclude-classname '{ALGORITHMS}|{PROVIDER}|{SEQUENCES}|{OUTAGES}'"));
     assert_eq!(report.matches("Test run finished").count(), 2, "{report}");
 }
 
