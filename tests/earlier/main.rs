@@ -27,7 +27,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 40] = [
+const RELEASES: [&str; 42] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -82,6 +82,9 @@ const RELEASES: [&str; 40] = [
     // 1.12.0
     "65d0aaa",
     "65d0aaa-killed",
+    // 1.13.0
+    "100408b",
+    "100408b-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -164,6 +164,11 @@ fn the_manual_of_65d0aaa_works() {
 }
 
 #[test]
+fn the_manual_of_100408b_works() {
+    play_changed("100408b");
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
