@@ -1,4 +1,4 @@
-//! The shell commands that advice names for starting and stopping HSMs.
+//! Chooses the shell command that a message advises for starting or stopping HSMs.
 //!
 //! The packages have a systemd unit for one directory. HSMs that `hsmd start` ran there would keep that unit from
 //! starting, so the advice for that directory is `systemctl`.

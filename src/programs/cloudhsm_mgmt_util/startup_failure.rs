@@ -21,9 +21,9 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
         cluster.servers().iter().partition(|server| server.is_connected());
     let mut lines = reasons(&missing);
     match reached.first() {
-        None => lines.extend(advice_without_any(&missing, config)),
+        None => lines.extend(advice_for_total_outage(&missing, config)),
         Some(reached) => {
-            lines.extend(starts(&missing));
+            lines.extend(advice_to_start(&missing));
             lines.push(advice_to_go_without(&missing, reached, config));
         }
     }
@@ -57,7 +57,7 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
 }
 
 /// Returns what to do if all servers are `missing`.
-fn advice_without_any(missing: &[&Server], config: Option<&Path>) -> Option<String> {
+fn advice_for_total_outage(missing: &[&Server], config: Option<&Path>) -> Option<String> {
     let dial = missing.first()?.dial();
     let start = start_advice(&dial, missing.iter().map(|server| server.down_reason()))?;
     let Some(path) = config else { return Some(start) };
@@ -66,7 +66,7 @@ fn advice_without_any(missing: &[&Server], config: Option<&Path>) -> Option<Stri
 }
 
 /// Returns the advice to start those of the `missing` servers that may be stopped, once for each of their clusters.
-fn starts(missing: &[&Server]) -> BTreeSet<String> {
+fn advice_to_start(missing: &[&Server]) -> BTreeSet<String> {
     let advice = missing.iter().filter_map(|server| start_advice(&server.dial(), [server.down_reason()]));
     advice.map(|line| make_safe_for_expect(&line)).collect()
 }

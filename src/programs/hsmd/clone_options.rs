@@ -1,7 +1,7 @@
 //! Finds the options with which `hsmd cluster init --from-backup` creates a clone that can run beside its source.
 //! `hsmd restore` advises that command if the backup's own addresses are taken.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
 use files::shell_argument;
@@ -31,14 +31,17 @@ pub(super) fn find(dir: &Path, backup: &Backup, first_node: Option<u32>) -> Opti
     let members = &backup.settings.members;
     let nodes = u32::try_from(members.len()).ok()?;
     let mut options = Options::default();
-    options.host = shared_host(&backup.settings);
-    let is_apart = |clone: &NewCluster, first_node| {
+    options.host = host_to_keep(&backup.settings);
+    // Addresses and node IDs are free if `hsmd cluster init` would not warn of them.
+    let is_free = |clone: &NewCluster, first_node| {
         collision_warning(dir, clone, backup, Some(first_node), &options).is_none()
     };
 
-    let clone = candidates(nodes, members.first()?.port, &options).find(|clone| is_apart(clone, NO_NODE))?;
+    let may_keep_port = options.host.is_none() && !backup.settings.listen.ip().is_unspecified();
+    let same_port = may_keep_port.then_some(members.first()?.port);
+    let clone = candidates(nodes, same_port).find(|clone| is_free(clone, NO_NODE))?;
     let after_source = members.iter().map(|member| member.node_id).max()?.saturating_add(1);
-    let free_node = || (after_source..NO_NODE).take(MAX_NODE_IDS).find(|id| is_apart(&clone, *id));
+    let free_node = || (after_source..NO_NODE).take(MAX_NODE_IDS).find(|id| is_free(&clone, *id));
     let first_node = first_node.or_else(free_node)?;
 
     let place = match &options.host {
@@ -49,24 +52,27 @@ pub(super) fn find(dir: &Path, backup: &Backup, first_node: Option<u32>) -> Opti
     Some(format!("--nodes {nodes} {place}{port} --first-node {first_node}"))
 }
 
-/// Returns the host of a cluster whose HSMs all have the same one. The clone keeps that host, because its clients may
-/// reach no other. The exception is a single HSM at an address such as 127.0.1.1, whose clone can have a net of its own.
-fn shared_host(Settings { members, .. }: &Settings) -> Option<String> {
+/// Returns the host that all HSMs of the source share, if the clone should have that host too, because its clients may
+/// reach no other.
+fn host_to_keep(Settings { members, listen, .. }: &Settings) -> Option<String> {
     let host = &members.first()?.hostname;
-    let is_in_loopback_net =
-        host.parse::<Ipv4Addr>().is_ok_and(|it| it.is_loopback() && it != Ipv4Addr::LOCALHOST);
-    if members.len() == 1 && is_in_loopback_net {
-        return None;
-    }
-    members.iter().all(|member| member.hostname == *host).then(|| host.clone())
+    let is_shared = members.iter().all(|member| member.hostname == *host);
+    let is_suitable = match host.parse::<IpAddr>() {
+        Ok(address) if address.is_unspecified() => false,
+        // The clone of a single HSM at an address such as 127.0.1.1 can have a net of its own.
+        Ok(address) if address.is_loopback() => members.len() > 1 || address == Ipv4Addr::LOCALHOST,
+        Err(_) if host.eq_ignore_ascii_case("localhost") => true,
+        // With any other `--host`, the clone listens on all interfaces. It must not be more exposed than its source.
+        Ok(_) | Err(_) => listen.ip().is_unspecified(),
+    };
+    (is_shared && is_suitable).then(|| host.clone())
 }
 
-/// Returns the clusters to try: first on other nets, unless the options have a host, and then on other ports.
-fn candidates(nodes: u32, source_port: u16, options: &Options) -> impl Iterator<Item = NewCluster> {
-    let other_nets =
-        (FIRST_NET..=u8::MAX).filter(|_| options.host.is_none()).map(move |net| (net, source_port));
+/// Returns the clusters to try: first on other nets with `same_port`, if that is given, and then on other ports.
+fn candidates(nodes: u32, same_port: Option<u16>) -> impl Iterator<Item = NewCluster> {
+    let other_nets = (FIRST_NET..=u8::MAX).filter_map(move |net| Some((net, same_port?)));
     let other_ports = (PORT..=LAST_PORT).step_by(PORT_STEP).map(|port| (FIRST_NET, port));
-    // The last three values have no effect on the addresses.
+    // `names`, `password_hash` and `vouching` have no effect on the addresses.
     other_nets.chain(other_ports).map(move |(net, port)| NewCluster {
         nodes,
         net: Ipv4Addr::new(127, 0, net, 0),

@@ -21,7 +21,7 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
-use super::taken_address::{retry_once_free, wait_for_addresses_of};
+use super::taken_address::{retry_when_free, wait_for_addresses_of};
 use super::{backup, ignore_signals, print, warn_of};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
@@ -202,7 +202,7 @@ fn clone(
     new.host = host;
     new.port = port;
 
-    let members = retry_once_free(
+    let members = retry_when_free(
         || direct_clone::create(&source, &dir.path, &new),
         |error| if let CloneError::AddressInUse(address) = error { Some(*address) } else { None },
     )?;

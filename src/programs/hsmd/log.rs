@@ -59,10 +59,10 @@ pub(super) fn report(error: &HsmdError, format: LogFormat, mut stream: Stream) {
 pub(super) fn warn(warning: &str, format: LogFormat) {
     match format {
         LogFormat::Text => {
-            console::report(&console::make_safe_for_expect(&format!("hsmd: warning: {warning}")))
+            console::report(&console::make_safe_for_expect(&format!("hsmd: warning: {warning}")));
         }
         LogFormat::Json => {
-            with_unfiltered_json(Stream::Error, || tracing::warn!(target: LOG_TARGET, "{warning}"))
+            with_unfiltered_json(Stream::Error, || tracing::warn!(target: LOG_TARGET, "{warning}"));
         }
     }
 }

@@ -12,7 +12,7 @@ use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
-use super::taken_address::retry_once_free;
+use super::taken_address::retry_when_free;
 use super::{backup, clone_options, ignore_signals, warn_of};
 use crate::common::stop_command;
 
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
     }
 
     ignore_signals()?;
-    let restored = match retry_once_free(|| restore_with(dir, &backup, &options), taken_address) {
+    let restored = match retry_when_free(|| restore_with(dir, &backup, &options), address_of) {
         Err(RestoreError::AddressInUse(address)) => return Err(arguments.address_in_use(address, &backup)),
         result => result?,
     };
@@ -55,7 +55,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
     next::print_restoration_steps(dir, &restored)
 }
 
-fn taken_address(error: &RestoreError) -> Option<SocketAddr> {
+fn address_of(error: &RestoreError) -> Option<SocketAddr> {
     if let RestoreError::AddressInUse(address) = error { Some(*address) } else { None }
 }
 

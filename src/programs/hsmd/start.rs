@@ -64,7 +64,9 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
             Outcome::Failed => failed.push(hsm),
         }
     }
-    if let Some(warning) = owner_warning(dir, &started) {
+    if !started.is_empty()
+        && let Some(warning) = unit_warning(dir).or_else(|| owner_warning(dir, &started))
+    {
         warn(&warning, format);
     }
     print(&lines)?;
@@ -105,6 +107,18 @@ fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> 
     Ok(process_id.map_or(Outcome::Failed, Outcome::Started))
 }
 
+/// Returns a warning if the HSMs that were started belong to the systemd unit.
+fn unit_warning(dir: &Path) -> Option<String> {
+    belongs_to_unit(dir).then(|| {
+        format!(
+            "{}: the systemd unit cannot start while these HSMs run outside it; run `hsmd stop {}`, and then \
+             `systemctl restart hsmd`",
+            dir.display(),
+            shell_argument(dir)
+        )
+    })
+}
+
 /// Returns a warning if root has started another user's HSMs. Their control sockets then belong to root, so that user
 /// cannot connect to them.
 fn owner_warning(dir: &Path, started: &[PathBuf]) -> Option<String> {
@@ -116,14 +130,9 @@ fn owner_warning(dir: &Path, started: &[PathBuf]) -> Option<String> {
     let owner = owners.find(|owner| *owner != ROOT)?;
 
     let argument = shell_argument(dir);
-    let proper_start = if belongs_to_unit(dir) {
-        "`systemctl restart hsmd`".to_owned()
-    } else {
-        format!("as that user `hsmd start {argument}`")
-    };
     Some(format!(
         "{}: its owner, user {owner}, can neither stop nor back up the HSMs that root has started; run \
-         `hsmd stop {argument}`, and then {proper_start}",
+         `hsmd stop {argument}`, and then as that user `hsmd start {argument}`",
         dir.display()
     ))
 }

@@ -21,26 +21,26 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Waits until each HSM of a directory either runs or has a free address, or until the timeout. An HSM whose settings
-/// cannot be read is passed over.
+/// or control socket cannot be accessed is passed over.
 pub(super) fn wait_for_addresses_of(dir: &Path) {
     let deadline = Instant::now() + TIMEOUT;
     for hsm in hsm_directories(dir).unwrap_or_else(|_| present_hsm_directories(dir)) {
         if let Ok(settings) = read_settings(&hsm) {
-            wait_until(deadline, || is_free(settings.listen) || is_served(&hsm).unwrap_or_default());
+            wait_until(deadline, || is_free(settings.listen) || is_served(&hsm).unwrap_or(true));
         }
     }
 }
 
 /// Calls `create`. If that fails because an address is taken, and the address becomes free before the timeout, calls it
-/// again. `taken_address` returns the address of such an error.
-pub(super) fn retry_once_free<T, E>(
+/// again. `address_of` returns the address of such an error.
+pub(super) fn retry_when_free<T, E>(
     create: impl Fn() -> Result<T, E>,
-    taken_address: fn(&E) -> Option<SocketAddr>,
+    address_of: fn(&E) -> Option<SocketAddr>,
 ) -> Result<T, E> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let result = create();
-        let Some(address) = result.as_ref().err().and_then(taken_address) else { return result };
+        let Some(address) = result.as_ref().err().and_then(address_of) else { return result };
         if !wait_until(deadline, || is_free(address)) {
             return result;
         }
@@ -64,7 +64,7 @@ fn is_free(address: SocketAddr) -> bool {
     !bind_without_listening(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
 }
 
-/// A socket that does not listen takes no client's connection, and keeps no HSM from starting meanwhile.
+/// The socket does not listen, so no client connects to it, and an HSM can still bind the address at the same time.
 fn bind_without_listening(address: SocketAddr) -> io::Result<()> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;

@@ -79,7 +79,7 @@ fn the_advice_for_a_lost_hsm_leads_to_a_console_that_starts() {
     let start = || run(&mut console(&[utf8(&config)]), "quit\n");
     let advice = start().with_code(3).stderr;
     let commands: Vec<_> = advice.split('`').skip(1).step_by(2).collect();
-    let [removal, update] = commands[..] else { panic!("{advice}") };
+    let [_start, removal, update] = commands[..] else { panic!("{advice}") };
     let arguments = |command: &'_ str| command.split(' ').skip(1).map(str::to_owned).collect::<Vec<_>>();
     run(hsmd(&[]).args(arguments(removal)).args(["--dir", utf8(&cluster.path("")), "hsm1"]), "").with_code(0);
     run(configure(&[]).args(arguments(update)), "").with_code(0);

@@ -2,6 +2,7 @@
 
 use hsmd::storage::directory::read_settings;
 use testutils::cluster::{Cluster, unused_net};
+use testutils::needs;
 use testutils::slot::unused_ports;
 
 use super::clone::{beside, members};
@@ -149,5 +150,32 @@ fn beside_its_running_cluster_a_restoration_advises_a_command_that_collides_with
         assert_eq!(created.stderr, "", "{log}");
         let members = members(&home, "the copy");
         assert!(members.len() == 2 && members[0].starts_with(first_member), "{members:?}");
+    }
+}
+
+#[test]
+fn the_advised_clone_listens_on_all_interfaces_only_for_the_same_clients_as_its_source() {
+    needs!("unshare", "ip");
+    for (create, expected) in [
+        ("cluster init prod --host hsm.example", "0.0.0.0:2325"),
+        ("cluster init prod --host localhost", "127.0.0.1:2325"),
+        ("init prod", "127.0.2.1:2225"),
+        ("init prod --listen 10.0.2.9:2225", "127.0.2.1:2225"),
+        ("init prod --listen 0.0.0.0:2225", "127.0.2.1:2325"),
+    ] {
+        let home = Cluster::new(1);
+        let script = format!(
+            "PATH=$PATH:/usr/sbin; ip link set lo up; ip address add 10.0.2.9/32 dev lo
+             hsmd {create}; hsmd start prod; hsmd backup prod b
+             hsmd restore new b 2>&1 | tail -n 1 | sh -e; hsmd start new"
+        );
+
+        beside(&home, &format!("unshare --map-root-user --net sh -ec '{script}'")).with_code(0);
+
+        assert_eq!(
+            read_settings(&home.path("../new/hsm0")).unwrap().listen.to_string(),
+            expected,
+            "{create}"
+        );
     }
 }

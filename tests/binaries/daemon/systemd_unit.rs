@@ -78,3 +78,13 @@ fn the_advice_for_an_unknown_directory_names_the_unit_as_an_exception() {
     let printed = with_unit("hsmd cluster bundle /var/lib/hsmd bundle; ! cloudhsm_mgmt_util bundle -c quit");
     assert!(printed.contains("for /var/lib/hsmd, use systemctl"), "{printed}");
 }
+
+#[test]
+fn a_start_outside_the_unit_gets_a_warning() {
+    needs!("unshare");
+    let printed = with_unit("trap 'hsmd stop /var/lib/hsmd' EXIT; hsmd start /var/lib/hsmd");
+    assert!(
+        printed.contains("run `hsmd stop /var/lib/hsmd`, and then `systemctl restart hsmd`"),
+        "{printed}"
+    );
+}
