@@ -149,14 +149,14 @@ impl<'a> Invocation<'a> {
 
 /// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;
 /// rejects `check`, `listUsers` and `key_mgmt_util`.
-pub(super) fn may_be_bare_directory(word: &str) -> bool {
+fn may_be_bare_directory(word: &str) -> bool {
     let is_command = Tool::Console.command(word) == Some(word);
     let is_reserved = is_command || SUBCOMMANDS.contains(&word) || tool_of_program(word).is_some();
     !is_reserved && !word.starts_with('-') && !may_be_path(word)
 }
 
 /// Returns whether a word looks like a path, or has a placeholder or a variable that may stand for a path.
-fn may_be_path(word: &str) -> bool {
+pub(super) fn may_be_path(word: &str) -> bool {
     word.contains(['.', '/', '<', '$'])
 }
 

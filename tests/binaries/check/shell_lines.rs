@@ -145,12 +145,28 @@ fn a_command_behind_the_consoles_configuration_is_not_taken_for_a_directory() {
         "prod QUIT",
         "prod findKey",
         "comparehsm",
+        "a.cfg 'syncKey 6 1'",
+        "a.cfg \"listUsers\"",
+        "a.cfg sync $KEY $SERVER",
+        "a.cfg synk <key handle> <server>",
+        "a.cfg remove cu bob",
+        "a.cfg user list",
     ] {
         assert_has(&page(arguments).report(&[], 2), "page.md:10: this line needs a shell");
     }
-    for arguments in
-        ["prod", "prod dr", "a.cfg dr", "p q r", "server1 server2", "prod 2024", "prod ./synckey"]
-    {
+    for arguments in [
+        "prod",
+        "prod dr",
+        "a.cfg dr",
+        "p q r",
+        "server1 server2",
+        "prod 2024",
+        "prod ./synckey",
+        "1 2 3",
+        "prod cluster dr",
+        "'/srv/my server 1/a.cfg'",
+        "<the server file>",
+    ] {
         assert_has(&page(arguments).report(&[], 0), "ran 2 commands");
     }
 }
