@@ -14,8 +14,8 @@ pub(super) enum MissingAnswer {
 }
 
 impl MissingAnswer {
-    /// Returns what is missing if nothing answers this prompt. Returns `None` for a prompt that a file may leave
-    /// unanswered, such as `Retry/Ignore/Abort?`, which appears only after a failure.
+    /// Returns what is missing if nothing answers this prompt. Returns `None` for any other prompt than these two
+    /// kinds, such as `Retry/Ignore/Abort?` or `Enter filename:`. Its cancellation counts as an ordinary failure.
     pub(super) fn at(prompt: &str) -> Option<Self> {
         if is_confirmation(prompt) {
             Some(Self::Confirmation)
@@ -39,7 +39,10 @@ impl MissingAnswer {
     /// Returns why a transcript or a script with a command of this tool is not updated.
     pub(super) fn refusal(self, tool: Tool) -> FindingKind {
         FindingKind::WouldInventAnswer(match (self, tool) {
-            (Self::Confirmation, _) => "nothing answers this command's confirmation; pass --yes",
+            (Self::Confirmation, _) => {
+                "nothing answers this command's confirmation; pass --yes, or in a script, where that would override any n, \
+                 put y on the next line"
+            }
             (Self::Password, Tool::Console | Tool::Keys) => {
                 "this command's password is missing; write it into the command, or use -env NAME in place of -hpswd"
             }

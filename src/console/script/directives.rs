@@ -17,8 +17,8 @@ use super::{EchoedBy, MAX_SKIPPED, Script};
 use crate::console::line::{RawLine, is_directive, starts_with_hash};
 use crate::console::{Console, DirectiveSupport, Safeguards, make_safe_for_expect, report};
 
-const SESSION_NOT_RUN: &str = "the session that begins here does not run, because on a lasting cluster nothing runs \
-    below quit or exit; to run it, move it above that line";
+const SESSION_NOT_RUN: &str = "the session that begins here does not run, because on a lasting cluster a script \
+    ends at quit or exit; to run the session, move it above that line";
 
 /// The directives that a script has read, but not run yet.
 #[derive(Default)]
@@ -116,7 +116,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
     /// one that is to run. That directive and those right above it are then in `found`, and the safeguards know of a
-    /// skipped command.
+    /// skipped command. If the cluster runs no session below `quit`, this only warns of the directive.
     fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
         if self.directives.support.as_ref().is_some_and(|support| !support.accepts_all) {
             self.warn_of_session_below(is_wanted);

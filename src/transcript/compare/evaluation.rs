@@ -350,8 +350,8 @@ impl Evaluation {
         });
     }
 
-    /// Reports a command whose new text would have an answer, such as `^C`, that nobody has given. An update writes no
-    /// answer into a page. Nor does it touch a command whose saved output already shows the cancelled prompt.
+    /// Reports a command whose new text would have an answer, such as `^C`, that nobody has given. Returns `None` where
+    /// an update writes no answer: in a page, and if the saved output already shows the cancelled prompt.
     fn invented_answer(&self, command: &Command, differs: bool) -> Option<Finding> {
         let is_unchanged = self.expects_output && !differs;
         if self.form.may_omit_answers() || is_unchanged {

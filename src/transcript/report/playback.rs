@@ -45,7 +45,7 @@ pub struct Playback {
     /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
     /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
     pub(crate) unsafe_step: Option<usize>,
-    /// One finding for each command at whose prompt `text` has an answer that neither the file nor an option has given.
+    /// One finding for each command whose confirmation or password prompt has an answer in `text` that nobody has given.
     /// These concern only `--update`, because `record` is meant to show what a pipe would do.
     pub(crate) invented_answers: Vec<Finding>,
     /// The run's other errors, warnings and explanations.

@@ -15,7 +15,7 @@ use crate::transcript::line::{command, tool_of};
 const USUAL_EXTENSIONS: [&str; 2] = ["txt", "golden"];
 
 /// The number of bytes within which `#! cluster` must stand. Of most files, no more is read.
-const BEGINNING: u64 = 8 * 1024;
+const HEAD_BYTES: u64 = 8 * 1024;
 
 /// The endings that editors and `patch` give to the copy of a file.
 const COPY_SUFFIXES: [&str; 3] = ["~", ".orig", ".bak"];
@@ -23,7 +23,7 @@ const COPY_SUFFIXES: [&str; 3] = ["~", ".orig", ".bak"];
 /// Returns whether a file that was found below the directory `root` may be meant as a test.
 pub(super) fn is_recording(path: &Path, root: &Path) -> bool {
     is_usual_recording(path)
-        || (!is_hidden(path, root) && states_cluster_above_prompt(path) && !is_copy(path))
+        || (!is_hidden(path, root) && has_cluster_line_and_prompt(path) && !is_copy(path))
 }
 
 /// Returns whether a file with one of the [`USUAL_EXTENSIONS`] has a line that begins with a tool's prompt.
@@ -42,8 +42,8 @@ fn is_hidden(path: &Path, root: &Path) -> bool {
 }
 
 /// Returns whether a file begins with `#! cluster`, apart from comments and other directives, and has a prompt.
-fn states_cluster_above_prompt(path: &Path) -> bool {
-    let beginning = read_lossily(path, BEGINNING).unwrap_or_default();
+fn has_cluster_line_and_prompt(path: &Path) -> bool {
+    let beginning = read_lossily(path, HEAD_BYTES).unwrap_or_default();
     let mut head =
         beginning.lines().map(str::trim).take_while(|line| line.is_empty() || line.starts_with('#'));
     if !head.any(|line| matches!(Directive::in_line(line), Some(Directive::Cluster(..)))) {

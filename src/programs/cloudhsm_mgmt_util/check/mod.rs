@@ -52,7 +52,7 @@ pub(super) struct CheckArguments {
     hsms: HsmArguments,
 
     /// Show and rewrite the lines that differ, and turn scripts into transcripts. A file is not changed if a line was not
-    /// run, a command newly fails, or a confirmation or a password is missing
+    /// run, a command newly fails, or nothing answers a confirmation or a password prompt
     #[arg(long)]
     update: bool,
 
