@@ -21,6 +21,7 @@ pub(crate) use activation::{ACTIVATED_BY_SETUP, NO_SETUP_HINT};
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;
+#[cfg(feature = "service")]
 pub(crate) use daemon_control::{belongs_to_unit, start_command, stop_command};
 pub(crate) use hsm_info::hsm_info;
 pub(crate) use key_copy::{
