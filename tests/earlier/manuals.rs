@@ -22,7 +22,7 @@ use testutils::environment::clean_command;
 use testutils::process::utf8;
 
 /// The beginnings of lines that build, install or change the machine.
-const NOT_RUN: [&str; 15] = [
+const NOT_RUN: [&str; 16] = [
     "cargo build",
     "cargo install ",
     "export PATH=",
@@ -34,6 +34,7 @@ const NOT_RUN: [&str; 15] = [
     "/opt/cloudhsm/bin/hsmd cluster init /var/lib/hsmd",
     "/opt/cloudhsm/bin/hsmd restore /var/lib/hsmd",
     "mv /var/lib/",
+    "mv --no-target-directory /var/lib/",
     "docker ",
     "    --publish ",
     "    localhost/cloudhsm-mgmt-util",
