@@ -3,6 +3,8 @@
 
 #[path = "../pages/console.rs"]
 mod console;
+#[path = "../pages/guard.rs"]
+mod guard;
 #[path = "../pages/page.rs"]
 #[expect(dead_code, reason = "the links of earlier pages are not checked")]
 mod page;
@@ -22,12 +24,15 @@ use testutils::environment::clean_command;
 use testutils::process::utf8;
 
 /// The beginnings of lines that build, install or change the machine.
-const NOT_RUN: [&str; 16] = [
+const NOT_RUN: &[&str] = &[
     "cargo build",
     "cargo install ",
     "export PATH=",
     "tests/run",
     "pip ",
+    "python3 -m venv ",
+    "mkdir -p ~/",
+    "sudo ",
     "packaging/",
     "systemctl ",
     "/opt/cloudhsm/bin/hsmd cluster init --dir /var/lib/hsmd",
@@ -175,6 +180,15 @@ fn the_other_examples_work_twice() {
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
 }
 
+/// Today's manual becomes the next archive.
+#[test]
+fn the_lines_of_todays_manual_that_change_the_machine_are_excluded() {
+    let sandbox = Sandbox::new();
+    for page in Page::all() {
+        assert_eq!(sandbox.script(&page, runs).err(), None, "{}", page.path);
+    }
+}
+
 /// Plays the pages of a release that have changed since. tests/pages runs the others. If several releases have a page
 /// with the same blocks, only the first of them in alphabetical order plays it.
 fn play_changed(release: &str) {
@@ -212,10 +226,6 @@ fn pages(root: &Path) -> Vec<Page> {
 /// Plays a few pages at a time, because they mostly wait.
 fn play_all(root: &Path, pages: &[Page], rounds: usize) {
     const THREADS: usize = 4;
-    // tests/aws/main.rs runs today's version of the excluded script, which takes long.
-    let runs = |line: &str| {
-        line != "examples/recovery/with-aws.sh" && !NOT_RUN.iter().any(|start| line.starts_with(start))
-    };
     let pages: Vec<_> = pages.iter().filter(|page| play::has_tools(page, runs)).collect();
     let pages = Mutex::new(pages);
     let next = || pages.lock().unwrap().pop();
@@ -238,4 +248,9 @@ fn play_all(root: &Path, pages: &[Page], rounds: usize) {
             scope.spawn(work);
         }
     });
+}
+
+fn runs(line: &str) -> bool {
+    // tests/aws/main.rs runs today's version of the excluded script, which takes long.
+    line != "examples/recovery/with-aws.sh" && !NOT_RUN.iter().any(|start| line.starts_with(start))
 }

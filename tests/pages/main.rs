@@ -17,6 +17,8 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod console;
+mod guard;
+mod guard_tests;
 mod page;
 mod play;
 
@@ -138,6 +140,12 @@ fn main() {
         let pages = pages.clone();
         trials.push(Trial::test(name, move || {
             check(&pages);
+            Ok(())
+        }));
+    }
+    for (name, test) in guard_tests::TESTS {
+        trials.push(Trial::test(name, move || {
+            test();
             Ok(())
         }));
     }

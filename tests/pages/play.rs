@@ -13,6 +13,7 @@ use testutils::process::poll;
 use testutils::slot::{unused_net, unused_port};
 
 use super::console::FUNCTIONS;
+use super::guard;
 use super::page::Page;
 
 /// The programs that the pages run.
@@ -121,12 +122,7 @@ impl Sandbox {
         root: &Path,
         runs: impl Fn(&str) -> bool,
     ) -> Result<Vec<String>, String> {
-        let scripts = page.blocks.iter().map(|block| {
-            let lines = block.script.lines().filter(|line| runs(line));
-            self.localized(&lines.map(|line| format!("{line}\n")).collect::<String>())
-        });
-        let script: String =
-            scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
+        let script = self.script(page, runs).unwrap_or_else(|refusal| panic!("{}: {refusal}", page.path));
 
         // A page may start HSMs in the sandbox, or in a copy of the checkout. Any daemon in the checkout itself is the
         // developer's.
@@ -149,6 +145,20 @@ impl Sandbox {
             printed = after.to_owned();
         }
         Ok(blocks)
+    }
+
+    /// Returns the script for the lines of a page that `runs` selects, or the reason why that script must not run.
+    pub(crate) fn script(&self, page: &Page, runs: impl Fn(&str) -> bool) -> Result<String, String> {
+        let scripts = page.blocks.iter().map(|block| {
+            let lines = block.script.lines().filter(|line| runs(line));
+            self.localized(&lines.map(|line| format!("{line}\n")).collect::<String>())
+        });
+        let script: String =
+            scripts.enumerate().map(|(block, script)| format!("{script}echo {}", end(block))).collect();
+
+        guard::check_scratch_directory(&self.home)?;
+        guard::check_script(&script, &[&self.home, &library()])?;
+        Ok(script)
     }
 
     /// Rewrites a script to use this sandbox's networks and paths.
