@@ -78,13 +78,17 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::KeySuperseded | R::ReservationExpired => Line("Repeat the command"),
         R::Reserved => Line("Repeat the command when the other client is done"),
         R::ShuttingDown => Line("Repeat the command when the HSM is running again"),
+        // Whatever has replaced the store may have replaced the log too, so the hint names that cause itself.
+        R::StoreFailure => Line(
+            "The HSM's log has the cause. If the HSM's files were deleted or replaced while it ran, it needs a \
+             restart; first see the manual's hsmd.md",
+        ),
 
         R::UserExists
         | R::PasswordChanged
         | R::LoginEnded
         | R::PasswordLength
         | R::TooManyUsers
-        | R::StoreFailure
         | R::OperationIdReused
         | R::OutOfResources
         | R::PolicyViolation

@@ -35,7 +35,8 @@ enum Outcome {
 pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     let members = list_members(dir)?;
     // The cluster may be a copy of one that has just been deleted. A new HSM would take that cluster's last daemons for
-    // its fellow members, and fetch their changes of keys. So no HSM starts before the addresses of all are free.
+    // its fellow members, and fetch their changes of keys. So wait up to two seconds for the addresses of all members.
+    // That is no protection from a cluster that keeps running: afterwards, each HSM whose own address is free starts.
     wait_for_addresses_of(&cluster_of_member(dir).unwrap_or_else(|| dir.to_owned()));
 
     let directories: Vec<_> = members.iter().map(|member| member.directory.clone()).collect();

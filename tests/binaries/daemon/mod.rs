@@ -14,6 +14,7 @@ mod new_directory;
 mod newest_backup;
 mod notify;
 mod relatives;
+mod replaced_store;
 mod restoration;
 mod restore;
 mod running;

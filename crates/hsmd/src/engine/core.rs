@@ -7,7 +7,7 @@
 //! Requests that are served together form a batch. They are decided on a copy of the HSM, and share one commit, so that
 //! one fsync serves all of them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and
 //! every change of the batch is refused; reads continue. A later change waits for an attempt to reopen the store
-//! (`store_recovery`).
+//! (`store_recovery`), unless the store's file has been deleted, which only a restart can mend.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -251,6 +251,9 @@ impl Core {
             if let Some(recovery) = &mut self.recovery {
                 recovery.attempt_failed();
             }
+            if self.store.is_deleted() {
+                self.refuse_changes_until_restart();
+            }
             return;
         };
 
@@ -353,12 +356,27 @@ impl Core {
     }
 
     fn start_recovery(&mut self, error: &str) {
+        self.published.is_store_failed.store(true, Ordering::SeqCst);
+        self.counters.store_failures = self.counters.store_failures.saturating_add(1);
+        if self.store.is_deleted() {
+            return self.refuse_changes_until_restart();
+        }
+
         let hsm_id = &self.hsm.identity().hsm_id;
         tracing::error!(%hsm_id, %error, "no more changes until the store works again");
         self.store.close();
-        self.published.is_store_failed.store(true, Ordering::SeqCst);
         self.recovery = Some(StoreRecovery::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
-        self.counters.store_failures = self.counters.store_failures.saturating_add(1);
+    }
+
+    /// A file at the path of a deleted store belongs to another cluster, or to another time, so the recovery gets no
+    /// path to reopen. The deleted store stays open, because it may have the only copy of the audit log.
+    fn refuse_changes_until_restart(&mut self) {
+        tracing::error!(
+            hsm_id = %self.hsm.identity().hsm_id,
+            "the store has been deleted or replaced, so there are no more changes until you restart this HSM; the \
+             restart discards its present users and keys, so if you need them, first try `hsmd backup`"
+        );
+        self.recovery = Some(StoreRecovery::new(self.store.clone(), None, self.jobs.clone()));
     }
 
     fn status(&self) -> Status {

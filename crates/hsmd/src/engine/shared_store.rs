@@ -43,6 +43,10 @@ impl SharedStore {
     pub(super) fn reopen(&self, path: &Path) -> Option<Hsm> {
         let takes_writes = disk::check_writable(path).is_ok();
         let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        // The file may have been replaced since an earlier attempt opened it for reading.
+        if slot.as_ref().is_some_and(Store::is_deleted) {
+            return None;
+        }
         let mut hsm = None;
         if takes_writes {
             // Drop the old store first, because it holds the lock on the file.
@@ -53,6 +57,10 @@ impl SharedStore {
             *slot = Store::open_to_read(path).ok().map(|(store, _)| store);
         }
         hsm
+    }
+
+    pub(super) fn is_deleted(&self) -> bool {
+        self.with(|store| store.is_deleted()) == Some(true)
     }
 
     /// Closes the store, which releases its lock.

@@ -20,7 +20,7 @@ use protocol::Refusal;
 /// A store that has failed, and the changes that wait for the next attempt to use it.
 pub(super) struct StoreRecovery {
     store: SharedStore,
-    /// `None` for a store in memory, which is never reopened.
+    /// `None` for a store that is never reopened, because it is in memory, or its file has been deleted.
     path: Option<PathBuf>,
     /// The queue on which an attempt reports its result.
     jobs: mpsc::WeakSender<Job>,

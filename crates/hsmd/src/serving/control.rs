@@ -145,7 +145,7 @@ async fn prune(engine: &Engine, from: AuditHead, to: AuditHead) -> Result<(), St
     let Some(pruned) = engine.with_store(move |store| store.prune(&from, &to)).await else {
         return store_failed();
     };
-    if let Err(PruneError::Store(error @ StoreError::Failed(_))) = &pruned {
+    if let Err(PruneError::Store(error @ (StoreError::Failed(_) | StoreError::System(_)))) = &pruned {
         engine.report_store_failure(error).await;
     }
     pruned.map_err(|error| error.to_string())

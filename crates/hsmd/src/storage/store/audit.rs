@@ -132,7 +132,7 @@ impl Store {
             .map_err(failed)?
             .retain_in(..=to.sequence, |_, _| false)
             .map_err(failed)?;
-        transaction.commit().map_err(failed)?;
+        self.finish_write(transaction)?;
         Ok(self.reclaim_space()?)
     }
 }

@@ -13,6 +13,7 @@
 //! others.
 
 pub mod audit;
+mod deletion;
 mod header;
 mod journal;
 mod opening;
@@ -21,6 +22,7 @@ mod quiet_panics;
 mod tables;
 mod unsynced;
 
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -38,6 +40,8 @@ pub struct Store {
     mode: Mode,
     /// The file's path, or `None` for other backends.
     path: Option<PathBuf>,
+    /// The open file, if its [`deletion`] is to be noticed.
+    watched_file: Option<File>,
     /// The number of the last decision that was committed.
     last: u64,
     /// The number of decisions after the newest snapshot.
@@ -126,7 +130,7 @@ impl Store {
         }
         let transaction = self.begin_write()?;
         write_rows(&transaction, &rows)?;
-        transaction.commit().map_err(failed)?;
+        self.finish_write(transaction)?;
         self.since_snapshot = self.since_snapshot.saturating_add(last.saturating_sub(self.last));
         self.last = last;
         Ok(())
@@ -154,7 +158,7 @@ impl Store {
             .map_err(failed)?
             .retain_in(..=self.last, |_, _| false)
             .map_err(failed)?;
-        transaction.commit().map_err(failed)?;
+        self.finish_write(transaction)?;
         self.since_snapshot = 0;
         Ok(())
     }
@@ -169,11 +173,18 @@ impl Store {
     }
 
     fn begin_write(&self) -> Result<WriteTransaction, StoreError> {
+        // If the deletion were noticed only after the commit, the audit log would show a refused change as a success.
+        self.refuse_if_deleted()?;
         match self.mode {
             Mode::ReadOnly => Err(StoreError::ReadOnly),
             Mode::ReadWrite => begin_two_phase(&self.database),
             Mode::Temporary => self.database.begin_write().map_err(failed),
         }
+    }
+
+    fn finish_write(&self, transaction: WriteTransaction) -> Result<(), StoreError> {
+        transaction.commit().map_err(failed)?;
+        self.refuse_if_deleted()
     }
 }
 

@@ -22,7 +22,7 @@ use super::overlay::Overlay;
 use super::quiet_panics::catch_quietly;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
 use super::unsynced::Unsynced;
-use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, failed};
+use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletion, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, StoredFormatError};
 
@@ -90,6 +90,7 @@ impl Store {
     /// Fails if it does not exist, is in use, or cannot be read.
     pub fn open(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::options().read(true).write(true).open(path)?;
+        let watched_file = deletion::watch(&file)?;
         lock(|| file.try_lock())?;
         let was_repaired = Rc::new(Cell::new(false));
         let mut verifier = builder();
@@ -104,11 +105,11 @@ impl Store {
         let file = FileBackend::new(file).map_err(unreadable)?;
         prefer_newest_commit(&file)?;
         let database = builder().create_with_backend(file);
-        let opened = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
+        let (store, hsm) = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
         // Loses nothing: if an earlier release has left a journal file, `load` has moved its changes into the store.
         match fs::remove_file(journal::path(path)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
-            Ok(()) | Err(_) => Ok(opened),
+            Ok(()) | Err(_) => Ok((Self { watched_file, ..store }, hsm)),
         }
     }
 
@@ -127,8 +128,10 @@ impl Store {
     /// See [`open`](Self::open).
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
+        let watched_file = deletion::watch(&file)?;
         lock(|| file.try_lock_shared())?;
-        Self::verify(&builder(), file, path)
+        let (store, hsm) = Self::verify(&builder(), file, path)?;
+        Ok((Self { watched_file, ..store }, hsm))
     }
 
     /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
@@ -190,7 +193,7 @@ impl Store {
         }
         let path = path.map(Path::to_owned);
         let since_snapshot = last.saturating_sub(last_in_snapshot);
-        Ok((Self { database, mode, path, last, since_snapshot }, hsm))
+        Ok((Self { database, mode, path, watched_file: None, last, since_snapshot }, hsm))
     }
 }
 
