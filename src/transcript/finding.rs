@@ -182,9 +182,8 @@ pub(crate) enum FindingKind {
 
     #[error("not updated, as a command newly fails; --accept-failures accepts that")]
     NewlyFails,
-    /// The text says which answer is missing, and how to give it.
-    #[error("not updated, as {0}")]
-    WouldInventAnswer(&'static str),
+    #[error("not updated, as {cause}; {remedy}")]
+    WouldInventAnswer { cause: &'static str, remedy: &'static str },
     #[error("not updated, as the page cannot show this failure; the command must succeed")]
     NoPlaceForFailure,
     /// A Markdown file was read as a plain transcript, in which its prose cannot be told from output.
@@ -195,7 +194,12 @@ pub(crate) enum FindingKind {
     #[error(
         "not updated, as this line may be no output, and would be lost; correct it by hand, or check the fences"
     )]
-    WouldLose,
+    WouldLoseInPage,
+    #[error(
+        "not updated, as this line may be no output, and would be lost; remove it, or if it is input, write it behind \
+         its prompt, as in `Do you want to continue(y/n)?y`"
+    )]
+    WouldLoseInTranscript,
     #[error("not updated, as this command's output differs, and may show what it writes to standard output")]
     WouldLoseStdout,
     /// An excerpt would fit with one more `...` at its end. Only the author can decide to omit those lines.
@@ -250,6 +254,8 @@ pub(crate) enum FindingKind {
     MayBeShell(&'static str),
     #[error("hint: this command asks for no confirmation; remove this line")]
     NeverAsked,
+    #[error("hint: this prompt no longer appears here; if that is intended, remove this line")]
+    PromptIsGone,
     /// A script or a transcript has a command of this tool below the end of its session.
     #[error("hint: the session has ended; a line `#! tool {0}` above this command starts a second session")]
     BelowQuit(&'static str),
@@ -303,6 +309,21 @@ pub(crate) enum FindingKind {
 
     #[error("note: what this command writes to standard output is not compared; {USE_FILE}")]
     UncomparedStdout,
+    /// `WouldInventAnswer` under `--accept-failures`.
+    #[error(
+        "note: cancelled, as {cause}; to let the command run, remove the cancelled prompt's line, and {remedy}"
+    )]
+    Cancelled { cause: &'static str, remedy: &'static str },
+    #[error(
+        "note: the file now expects {}; unless that is intended, correct the cause, and update again",
+        counted(*.0, "failure")
+    )]
+    ExpectsFailures(usize),
+    #[error(
+        "note: the other commands have run, up to any stop, and this cluster keeps their changes; another update runs \
+         them again"
+    )]
+    RanOnLastingCluster,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
     #[error("note: an injected fault outlives this check; {0}")]
     StandingFault(String),

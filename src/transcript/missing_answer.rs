@@ -1,8 +1,10 @@
 //! The answers that a file must give itself. If one is missing, its prompt is cancelled, and the command fails.
 //!
-//! `--update` must not save that cancellation. The file would pass from then on, although its command does nothing.
+//! `--update` saves that cancellation only with `--accept-failures`, because the file passes from then on, although its
+//! command does nothing.
 
-use super::finding::{FindingKind, NO_PASSWORD};
+use super::Kind;
+use super::finding::{Finding, FindingKind, NO_PASSWORD};
 use super::line::{is_confirmation, is_password_prompt};
 use crate::shell::Tool;
 
@@ -36,19 +38,49 @@ impl MissingAnswer {
         }
     }
 
-    /// Returns why a transcript or a script with a command of this tool is not updated.
-    pub(super) fn refusal(self, tool: Tool) -> FindingKind {
-        FindingKind::WouldInventAnswer(match (self, tool) {
-            (Self::Confirmation, _) => {
-                "nothing answers this command's confirmation; pass --yes, or in a script, where that would override any n, \
-                 put y on the next line"
+    fn cause(self) -> &'static str {
+        match self {
+            Self::Confirmation => "nothing answers this command's confirmation",
+            Self::Password => "this command's password is missing",
+        }
+    }
+}
+
+/// A cancellation, such as `^C`, that an update would write into a transcript or a script, although nobody has typed it.
+pub(crate) struct InventedAnswer {
+    /// The line number of the command.
+    pub(super) line: usize,
+    pub(super) tool: Tool,
+    pub(super) missing: MissingAnswer,
+}
+
+impl InventedAnswer {
+    /// Returns why a file of this kind is not updated.
+    pub(crate) fn refusal(&self, file: Kind) -> Finding {
+        FindingKind::WouldInventAnswer { cause: self.missing.cause(), remedy: self.remedy(file) }
+            .at(self.line)
+    }
+
+    /// Returns the note for an update that saves the cancellation. Even a script is a transcript after that update.
+    pub(crate) fn note(&self) -> Finding {
+        FindingKind::Cancelled { cause: self.missing.cause(), remedy: self.remedy(Kind::Transcript) }
+            .at(self.line)
+    }
+
+    fn remedy(&self, file: Kind) -> &'static str {
+        match (self.missing, self.tool) {
+            (MissingAnswer::Confirmation, _) if file == Kind::Script => {
+                "put y on the next line, or pass --yes, which also overrides any n"
             }
-            (Self::Password, Tool::Console | Tool::Keys) => {
-                "this command's password is missing; write it into the command, or use -env NAME in place of -hpswd"
+            (MissingAnswer::Confirmation, _) => {
+                "pass --yes, or add the line `Do you want to continue(y/n)?y`"
             }
-            (Self::Password, Tool::Cli) => {
-                "this command's password is missing; add --password to the command, or for a login, set CLOUDHSM_PIN"
+            (MissingAnswer::Password, Tool::Console | Tool::Keys) => {
+                "write the password into the command, or use -env NAME in place of -hpswd"
             }
-        })
+            (MissingAnswer::Password, Tool::Cli) => {
+                "add --password to the command, or for a login, set CLOUDHSM_PIN"
+            }
+        }
     }
 }

@@ -178,13 +178,13 @@ impl Runbook {
     /// Verifies that an update changes only output. Reads the updated text, and reports the first other line that the
     /// update would lose, or that would then be read in another way.
     pub(crate) fn first_loss(&self, updated: &str) -> Option<Finding> {
-        let updated = if self.page.is_some() {
+        let (updated, loss) = if self.page.is_some() {
             let (layout, ..) = markdown::read(updated);
-            layout
+            (layout, FindingKind::WouldLoseInPage)
         } else {
-            plain::read(updated)
+            (plain::read(updated), FindingKind::WouldLoseInTranscript)
         };
-        Some(FindingKind::WouldLose.at(self.layout.first_loss(&updated)?))
+        Some(loss.at(self.layout.first_loss(&updated)?))
     }
 }
 

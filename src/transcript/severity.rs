@@ -21,7 +21,7 @@ pub(crate) enum Severity {
     Explanation,
     /// A likely mistake in the file, which fails the file only under `--strict`.
     Warning,
-    /// A limit of the check. It is always reported, and `--strict` does not count it.
+    /// A limit or a consequence of the check. It is always reported, and `--strict` does not count it.
     Note,
 }
 
@@ -34,6 +34,11 @@ impl Finding {
     pub(crate) fn is_warning(&self) -> bool {
         self.kind.severity() == Severity::Warning
             || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))
+    }
+
+    /// Returns whether this is an error that arises while a file runs, so that the commands above its line have run.
+    pub(crate) fn has_cut_run_short(&self) -> bool {
+        matches!(self.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout)
     }
 }
 
@@ -97,11 +102,12 @@ impl FindingKind {
             | Self::AfterFailure(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
             Self::NewlyFails
-            | Self::WouldInventAnswer(_)
+            | Self::WouldInventAnswer { .. }
             | Self::NoPlaceForFailure
             | Self::NoBlocks
             | Self::Unmatched
-            | Self::WouldLose
+            | Self::WouldLoseInPage
+            | Self::WouldLoseInTranscript
             | Self::WouldLoseStdout
             | Self::Incomplete
             | Self::ChangedOnDisk => Severity::Refusal,
@@ -117,6 +123,7 @@ impl FindingKind {
             | Self::TooLongToAlign
             | Self::MayBeShell(_)
             | Self::NeverAsked
+            | Self::PromptIsGone
             | Self::BelowQuit(_) => Severity::Explanation,
             Self::TextDiffers
             | Self::LostStep(_)
@@ -133,7 +140,12 @@ impl FindingKind {
             | Self::OnlySkippedSessions
             | Self::OtherExtension
             | Self::Unreadable(_) => Severity::Warning,
-            Self::UncomparedStdout | Self::StandingFault(_) | Self::SkippedSetup => Severity::Note,
+            Self::UncomparedStdout
+            | Self::Cancelled { .. }
+            | Self::ExpectsFailures(_)
+            | Self::RanOnLastingCluster
+            | Self::StandingFault(_)
+            | Self::SkippedSetup => Severity::Note,
         }
     }
 }

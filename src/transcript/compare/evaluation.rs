@@ -12,7 +12,7 @@ use super::doubt::{changed_name, first_doubt, has_other_handle, is_promptless};
 use super::excerpt::{Compared, Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
-use super::reason::{reason, remedy, shell_explanation};
+use super::reason::{reason, remedy, shell_explanation, shows_cause};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{advice, handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
@@ -25,6 +25,7 @@ use crate::transcript::form::{Form, Guess};
 use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
+use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::{ParsedLine, Source};
 
 /// What a warning does to a run.
@@ -54,7 +55,9 @@ pub(crate) struct Evaluation {
     pub(crate) failures: Vec<Failure>,
     pub(crate) findings: Vec<Finding>,
     /// The value of [`Playback::invented_answers`](crate::transcript::Playback::invented_answers).
-    pub(crate) invented_answers: Vec<Finding>,
+    pub(crate) invented_answers: Vec<InventedAnswer>,
+    /// The value of [`Playback::has_new_failure`](crate::transcript::Playback::has_new_failure).
+    pub(crate) has_new_failure: bool,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
@@ -91,6 +94,7 @@ impl Evaluation {
             failures: Vec::new(),
             findings: Vec::new(),
             invented_answers: Vec::new(),
+            has_new_failure: false,
             has_whole_banner: false,
             is_on_test_cluster: false,
             has_command: false,
@@ -343,22 +347,22 @@ impl Evaluation {
                 self.explain(command, &printed);
             }
         }
-        self.failures.push(Failure {
-            number: command.number,
-            reason: reason(command, &printed, self.form),
-            kind,
-        });
+        let reason = reason(command, &printed, self.form);
+        if kind != FailureKind::Expected || (differs && !shows_cause(&expected, &reason)) {
+            self.has_new_failure = true;
+        }
+        self.failures.push(Failure { number: command.number, reason, kind });
     }
 
     /// Reports a command whose new text would have an answer, such as `^C`, that nobody has given. Returns `None` where
     /// an update writes no answer: in a page, and if the saved output already shows the cancelled prompt.
-    fn invented_answer(&self, command: &Command, differs: bool) -> Option<Finding> {
+    fn invented_answer(&self, command: &Command, differs: bool) -> Option<InventedAnswer> {
         let is_unchanged = self.expects_output && !differs;
         if self.form.may_omit_answers() || is_unchanged {
             return None;
         }
         let (tool, _) = command.typed.as_ref()?;
-        Some(command.missing_answer?.refusal(*tool).at(command.number))
+        Some(InventedAnswer { line: command.number, tool: *tool, missing: command.missing_answer? })
     }
 
     /// Adds an explanation that names the directive that would have prevented this failure. Each kind of explanation is

@@ -54,6 +54,12 @@ pub(super) fn reason(command: &Command, printed: &str, form: Form) -> String {
     error.to_string()
 }
 
+/// Returns whether a command's saved output has the cause with which a [`reason`] ends. In `deleteUser failed on server
+/// 0: This user doesn't exist`, that is the text after the colon. The output has the other words in another order.
+pub(super) fn shows_cause(expected: &str, reason: &str) -> bool {
+    expected.contains(reason.rsplit_once(": ").map_or(reason, |(_, cause)| cause))
+}
+
 /// Returns the explanation for a failure that a directive would prevent on a test cluster.
 ///
 /// A command's result does not keep the HSMs' refusals, so this searches for their messages.

@@ -22,6 +22,7 @@ use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis};
+use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::Source;
 
 /// The result of playing a transcript or recording a script.
@@ -45,9 +46,11 @@ pub struct Playback {
     /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
     /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
     pub(crate) unsafe_step: Option<usize>,
-    /// One finding for each command whose confirmation or password prompt has an answer in `text` that nobody has given.
+    /// One entry for each command whose confirmation or password prompt has an answer in `text` that nobody has given.
     /// These concern only `--update`, because `record` is meant to show what a pipe would do.
-    pub(crate) invented_answers: Vec<Finding>,
+    pub(crate) invented_answers: Vec<InventedAnswer>,
+    /// Whether a command has failed where the file shows no failure, or a failure with another cause.
+    pub(crate) has_new_failure: bool,
     /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,
     /// The edits that turn the old text into `text`. Each old line lies in exactly one `Same` or `Removed`.
@@ -100,6 +103,7 @@ impl Playback {
             has_hidden_command: log.commands.iter().any(|command| command.source == Source::Hidden),
             has_used_stream: log.origins.has_used_stream(),
             invented_answers: mem::take(&mut evaluation.invented_answers),
+            has_new_failure: evaluation.has_new_failure,
             findings,
             changes,
             output_starts,

@@ -5,13 +5,13 @@ use testutils::process::{console, run};
 use super::page::assert_has;
 use super::{Kept, check};
 
-const LOGIN: &str = "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin password\n";
-const ACTIVATE: &str = "aws-cloudhsm>changePswd PRECO admin password1\n";
-const CREATE: &str = "aws-cloudhsm>createUser CU bob bobpass12\n";
-const CONFIRMATION: &str = "Do you want to continue(y/n)?";
+pub(super) const LOGIN: &str = "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin password\n";
+pub(super) const ACTIVATE: &str = "aws-cloudhsm>changePswd PRECO admin password1\n";
+pub(super) const CREATE: &str = "aws-cloudhsm>createUser CU bob bobpass12\n";
+pub(super) const CONFIRMATION: &str = "Do you want to continue(y/n)?";
 
 /// Returns a transcript without output, and the same session as a script.
-fn both_forms(transcript: &str) -> [String; 2] {
+pub(super) fn both_forms(transcript: &str) -> [String; 2] {
     let prompts = ["aws-cloudhsm>", "aws-cloudhsm > ", "Command: ", "Enter password: ", CONFIRMATION];
     let script = prompts.iter().fold(transcript.to_owned(), |text, prompt| text.replace(prompt, ""));
     [transcript.to_owned(), script]

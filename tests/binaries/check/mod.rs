@@ -25,6 +25,7 @@ mod pipes;
 mod prose;
 mod recordings;
 mod reports;
+mod saved_failures;
 mod scenarios;
 mod sessions;
 mod shell_lines;

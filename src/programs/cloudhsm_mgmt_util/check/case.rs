@@ -63,6 +63,12 @@ impl Case {
             .any(|finding| matches!(finding.kind, FindingKind::Stopped | FindingKind::DeletionInLaterFile(_)))
     }
 
+    /// Returns whether an update was refused, or has saved a new failure.
+    pub(super) fn invites_another_update(&self) -> bool {
+        !self.is_success()
+            || self.findings.iter().any(|it| matches!(it.kind, FindingKind::ExpectsFailures(_)))
+    }
+
     /// Returns the lines for standard error. They omit the finding that the output differs, because the diff already
     /// shows that.
     pub(super) fn messages(&self) -> String {

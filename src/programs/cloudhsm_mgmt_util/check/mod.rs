@@ -128,6 +128,8 @@ struct Checked {
     reports: String,
     /// The file, and the text that is to replace it.
     update: Option<(TextFile, String)>,
+    /// Whether `--update` has run commands whose changes last, so that a second update would repeat those changes.
+    ran_update_on_lasting_cluster: bool,
 }
 
 impl CheckArguments {
@@ -245,8 +247,14 @@ impl CheckArguments {
     ) -> Checked {
         let start = Instant::now();
         let case = Case::new(&found.path, Verdict::NotRun);
-        let mut checked =
-            Checked { case, size_note: None, coverage: String::new(), reports: String::new(), update: None };
+        let mut checked = Checked {
+            case,
+            size_note: None,
+            coverage: String::new(),
+            reports: String::new(),
+            update: None,
+            ran_update_on_lasting_cluster: false,
+        };
 
         if let Some((verdict, finding)) = &found.verdict {
             checked.case.conclude(*verdict, vec![finding.clone()]);
@@ -257,8 +265,13 @@ impl CheckArguments {
             let protection = Protection::default().with_stdout_rule(stdout_rule);
             let (played, reports) = console::capture_reports(|| {
                 let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
-                Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
+                protection.apply(|| self.play(hsms, &file, worker)).map(|played| (played, file))
             });
+            let has_run = match &played {
+                Ok((played, _)) => played.has_run,
+                Err(errors) => errors.iter().any(Finding::has_cut_run_short),
+            };
+            checked.ran_update_on_lasting_cluster = has_run && self.update && hsms.is_lasting();
             match played {
                 Ok((mut played, file)) => {
                     played.findings.extend(self.deletion_in_later_file(hsms, &played, later));
@@ -304,7 +317,7 @@ impl CheckArguments {
 
     /// Works out the verdict on a file that was played, and stores it in `checked` with the diff and any update.
     fn judge(&self, hsms: &Hsms, file: TextFile, played: Playback, checked: &mut Checked) {
-        let mut findings = verdict::findings(&played);
+        let mut findings = verdict::findings(&played, file.saved.kind(), self.mode());
         if self.strict {
             verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
         }
@@ -322,6 +335,9 @@ impl CheckArguments {
         checked.case.diff = played.diff(&file.name);
         checked.case.conclude(verdict, findings);
         if verdict == Verdict::Updated {
+            if played.has_new_failure {
+                checked.case.findings.push(FindingKind::ExpectsFailures(played.failures.len()).into());
+            }
             checked.update = Some((file, played.text));
         }
     }
@@ -465,6 +481,9 @@ impl Checked {
         {
             let is_refusal = error.kind == FindingKind::ChangedOnDisk;
             self.case.conclude(if is_refusal { Verdict::NotUpdated } else { Verdict::Invalid }, vec![error]);
+        }
+        if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
+            self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());

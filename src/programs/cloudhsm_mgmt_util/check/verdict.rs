@@ -1,7 +1,7 @@
 //! Decides the verdict of `check` on a file. The verdict follows from the findings alone, which are the differences,
 //! errors and warnings that reading and playing the file have produced.
 
-use crate::transcript::{FailureKind, Finding, FindingKind, Playback, Severity};
+use crate::transcript::{FailureKind, Finding, FindingKind, Kind, Playback, Severity};
 
 /// The maximum number of unplayed lines that a report names. An unplayed line should have had an effect, but had none.
 /// After the first such line, the others are usually its consequence.
@@ -34,7 +34,7 @@ pub(super) enum Mode {
 }
 
 /// Returns all findings of a run.
-pub(super) fn findings(played: &Playback) -> Vec<Finding> {
+pub(super) fn findings(played: &Playback, file: Kind, mode: Mode) -> Vec<Finding> {
     let mut findings = Vec::new();
     for failure in &played.failures {
         match failure.kind {
@@ -52,7 +52,10 @@ pub(super) fn findings(played: &Playback) -> Vec<Finding> {
     if let Some((number, command)) = played.first_difference() {
         findings.push(FindingKind::Differs(command).at(number));
     }
-    findings.extend(played.invented_answers.iter().chain(&played.findings).cloned());
+    for answer in &played.invented_answers {
+        findings.push(if mode == Mode::AcceptFailures { answer.note() } else { answer.refusal(file) });
+    }
+    findings.extend(played.findings.iter().cloned());
 
     // A file that has checked nothing must not pass.
     if !played.has_run && played.unplayed.is_empty() {
@@ -87,10 +90,6 @@ pub(super) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> boo
 
 /// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
 pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
-    if mode == Mode::AcceptFailures {
-        findings.retain(|finding| !matches!(finding.kind, FindingKind::WouldInventAnswer(_)));
-    }
-
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
     let has_severity = |severity| has(&|kind| kind.severity() == severity);
     // A command that newly fails blocks an update until the user passes `--accept-failures`. That option is not
@@ -98,7 +97,9 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
     // suggested if an answer is missing, because that may be the cause of all the failures.
     let needs_accept_failures = mode == Mode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
-        && !has(&|kind| matches!(kind, FindingKind::NoPlaceForFailure | FindingKind::WouldInventAnswer(_)));
+        && !has(&|kind| {
+            matches!(kind, FindingKind::NoPlaceForFailure | FindingKind::WouldInventAnswer { .. })
+        });
 
     let verdict = if has_severity(Severity::Error) {
         Verdict::Invalid
@@ -160,7 +161,7 @@ mod tests {
             (vec![differs(), hint()], [Verdict::Differs, Verdict::Updated, Verdict::Updated], [2, 1, 1]),
             (vec![differs(), failed()], [Verdict::Differs, Verdict::NotUpdated, Verdict::Updated], [2, 2, 2]),
             (
-                vec![differs(), FindingKind::WouldLose.at(5)],
+                vec![differs(), FindingKind::WouldLoseInPage.at(5)],
                 [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
                 [1; 3],
             ),

@@ -440,13 +440,16 @@ impl<S: Stage> Player<S> {
         let mut log = self.journal.log();
         log.keep(line);
         log.not_played(self.next, if kind.is_run_input() { UNUSED_INPUT.to_owned() } else { redacted(line) });
-        // Two findings can explain why the line was not played. First, a page may answer a confirmation that its
-        // command does not ask for.
+        // There are two explanations of why the line was not played. First, it may answer a prompt that its command has
+        // not shown. If that command was not played either, its report has cleared `last_prompt`.
+        let has_command_run = log.current().is_some() && self.last_prompt.is_some();
         if self.form.is_written_by_hand()
             && step.answer().is_some_and(|(prompt, _)| is_confirmation(prompt))
             && log.current().is_some_and(|it| it.result.outcome.is_success() && !it.has_confirmation)
         {
             log.findings.push(FindingKind::NeverAsked.at(self.next));
+        } else if *kind == LineKind::Answer && has_command_run {
+            log.findings.push(FindingKind::PromptIsGone.at(self.next));
         }
         // Second, a command may stand below `quit`, or behind a different prompt than the tool has shown.
         if let Some((written, typed)) = step.prompted()
