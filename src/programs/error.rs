@@ -36,6 +36,8 @@ pub(super) enum ProgramError {
     NoScriptToCheck,
     #[error("record needs a script: give its file as SCRIPT, or pipe it in")]
     NoScriptToRecord,
+    #[error("{0}: Is a directory, but record needs a script; give a cluster's directory with --config")]
+    DirectoryToRecord(String),
     #[error("--var: the form is NAME=VALUE")]
     MalformedVariable,
     #[error(

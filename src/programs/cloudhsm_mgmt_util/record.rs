@@ -71,6 +71,9 @@ impl RecordArguments {
             None if io::stdin().is_terminal() => return Err(ProgramError::NoScriptToRecord),
             Some(_) | None => Path::new("/dev/stdin"),
         };
+        if path.is_dir() {
+            return Err(ProgramError::DirectoryToRecord(case::name_of(path)));
+        }
         let file = TextFile::read(path)?;
         let name = file.name.clone();
         let invalid = |findings| ProgramError::Recording { name: name.clone(), findings };

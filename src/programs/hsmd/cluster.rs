@@ -21,7 +21,7 @@ use crate::console::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
-use super::taken_address::{retry_when_free, wait_for_addresses_of};
+use super::taken_address::{has_taken_address, retry_when_free, wait_for_addresses_of};
 use super::{backup, ignore_signals, print, warn_of};
 use crate::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
@@ -151,6 +151,10 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                 clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
                 wait_for_addresses_of(&dir.path);
                 warn_of(placement::collision_warning(&dir.path, &new, &backup, first_node, &options));
+                // The program at a taken address may be the source, which the usual next steps would then reach.
+                if has_taken_address(&dir.path) {
+                    return print(&format!("Created {}\n", dir.path.display()));
+                }
                 return next::print_start_steps("Created", &dir.path, Users::OfBackup);
             }
 

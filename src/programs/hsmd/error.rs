@@ -77,6 +77,8 @@ pub(super) enum HsmdError {
     AuditGap(PathBuf),
     #[error("a program is missing")]
     NoProgram,
+    #[error("{0}: unknown option; `hsmd exec --help` lists the options")]
+    UnknownExecOption(String),
     #[error("{program}: {}", os_error_text(.cause))]
     Spawn { program: String, cause: io::Error },
     #[error("{program}: {defect}")]

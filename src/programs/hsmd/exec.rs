@@ -142,6 +142,10 @@ fn run_program(supervisor: &mut Supervisor, program: &str, command: &mut Command
             (_, None) => {}
         }
     }
+    // clap takes the first word that it does not know for the program, even if that word begins with a hyphen.
+    if result.is_err() && program.starts_with('-') {
+        return Err(HsmdError::UnknownExecOption(program.to_owned()));
+    }
     result.map_err(|cause| HsmdError::Spawn { program: program.to_owned(), cause })
 }
 

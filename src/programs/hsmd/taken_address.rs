@@ -31,6 +31,14 @@ pub(super) fn wait_for_addresses_of(dir: &Path) {
     }
 }
 
+/// Returns whether a program listens at the address of any HSM of a directory.
+pub(super) fn has_taken_address(dir: &Path) -> bool {
+    present_hsm_directories(dir)
+        .iter()
+        .flat_map(|hsm| read_settings(hsm))
+        .any(|settings| !is_free(settings.listen))
+}
+
 /// Calls `create`. If that fails because an address is taken, and the address becomes free before the timeout, calls it
 /// again. `address_of` returns the address of such an error.
 pub(super) fn retry_when_free<T, E>(

@@ -129,3 +129,20 @@ fn a_new_member_that_is_given_the_node_id_of_a_clone_gets_a_warning() {
     );
     assert_eq!(beside(&home, &again).with_code(0).stderr, "");
 }
+
+#[test]
+fn a_clone_at_the_address_of_a_running_hsm_gets_no_steps_that_would_reach_that_hsm() {
+    let source = Cluster::new(2);
+    beside(&source, "hsmd backup cluster backup").with_code(0);
+    // The clone's first HSM gets the address of the source's second HSM.
+    let addresses = format!("--nodes 2 --net {} --port {}", source.address(0), source.port);
+    let create = format!("rm -rf new; hsmd cluster init new --from-backup backup {addresses}");
+
+    let beside_stopped = beside(&source, &create).with_code(0);
+    let _daemon = source.run();
+    let beside_running = beside(&source, &create).with_code(0);
+
+    assert!(beside_stopped.stdout.contains("Next: hsmd start new\n"), "{}", beside_stopped.stdout);
+    assert_eq!(beside_running.stdout, "Created new\n");
+    assert!(beside_running.stderr.contains("create the clone again"), "{}", beside_running.stderr);
+}

@@ -3,7 +3,7 @@
 use std::fs;
 
 use testutils::cluster::Cluster;
-use testutils::process::{Process, client, console, kmu, run, utf8};
+use testutils::process::{Process, client, console, hsmd, kmu, run, utf8};
 
 use crate::hints::followed_hints::{between, play};
 
@@ -229,4 +229,28 @@ fn the_key_tool_advises_one_login_and_no_second_singlecmd() {
 
     let log = run(&mut kmu(&["--quiet", "singlecmd", "listUsers"]), "").with_code(2).stderr;
     assert!(!log.contains("To run a command"), "{log}");
+}
+
+#[test]
+fn record_names_the_option_for_a_clusters_directory() {
+    let cluster = Cluster::running(1);
+    let directory = cluster.path("");
+
+    let error = run(&mut console(&["record", utf8(&directory)]), "listUsers\n").with_code(2).stderr;
+
+    assert!(error.contains("--config"), "{error}");
+    run(&mut console(&["record", "--config", utf8(&directory)]), "listUsers\n").with_code(0);
+}
+
+#[test]
+fn exec_tells_an_unknown_option_from_a_missing_program() {
+    for (word, cause) in [
+        ("--from-backup", "unknown option"),
+        ("--from-backup=Cargo.toml/b", "unknown option"),
+        ("-n", "unknown option"),
+        ("no-such-program", "No such file or directory"),
+    ] {
+        let error = run(&mut hsmd(&["exec", word, "b", "--", "true"]), "").with_code(1).stderr;
+        assert!(error.contains(&format!("hsmd: {word}: {cause}")), "{error}");
+    }
 }
