@@ -80,8 +80,8 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::ShuttingDown => Line("Repeat the command when the HSM is running again"),
         // Whatever has replaced the store may have replaced the log too, so the hint names that cause itself.
         R::StoreFailure => Line(
-            "The HSM's log has the cause. If the HSM's files were deleted or replaced while it ran, it needs a \
-             restart; first see the manual's hsmd.md",
+            "The HSM's log has the cause, unless the HSM's files were deleted or replaced while it ran. In that case, \
+             restart the whole cluster as the manual's hsmd.md describes",
         ),
 
         R::UserExists

@@ -39,7 +39,10 @@ fn a_snapshot_that_is_unpacked_over_a_running_cluster_takes_changes_only_after_a
     assert!(refused.stdout.contains(REFUSAL) && !refused.stdout.contains("success"), "{}", refused.stdout);
     assert!(refused.stderr.contains("The HSM's log has the cause"), "{}", refused.stderr);
     let log = fs::read_to_string(cluster.path("hsm1/hsmd.log")).unwrap();
-    assert!(log.contains(CAUSE) && log.contains("restart"), "{log}");
+    assert!(
+        log.contains(CAUSE) && log.contains("restart") && log.contains("stop the whole cluster"),
+        "{log}"
+    );
 
     for commands in [&login_and_create_dave(), "loginHSM CU dave davepass1\n"] {
         beside(&cluster, "hsmd stop cluster; hsmd start cluster").with_code(0);

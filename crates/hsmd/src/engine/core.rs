@@ -368,13 +368,14 @@ impl Core {
         self.recovery = Some(StoreRecovery::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
     }
 
-    /// A file at the path of a deleted store belongs to another cluster, or to another time, so the recovery gets no
+    /// A file at the path of a deleted store is another cluster's store, or an outdated copy, so the recovery gets no
     /// path to reopen. The deleted store stays open, because it may have the only copy of the audit log.
     fn refuse_changes_until_restart(&mut self) {
         tracing::error!(
             hsm_id = %self.hsm.identity().hsm_id,
-            "the store has been deleted or replaced, so there are no more changes until you restart this HSM; the \
-             restart discards its present users and keys, so if you need them, first try `hsmd backup`"
+            "the store has been deleted or replaced, so there are no more changes until a restart: stop the whole \
+             cluster, and then start it. That discards the present users and keys; to save them first, see the \
+             manual's hsmd.md"
         );
         self.recovery = Some(StoreRecovery::new(self.store.clone(), None, self.jobs.clone()));
     }
