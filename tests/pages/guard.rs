@@ -1,7 +1,7 @@
-//! Keeps a page's script from changing the contributor's machine.
+//! Keeps a page's script away from the contributor's home directory, system directories and services.
 //!
 //! The player runs every line that no list excludes, and rewording a line takes it off such a list. This guard catches
-//! that oversight. It only reads the script's text, so it is no defence against a page that is meant to do harm.
+//! that oversight. It only reads the script's text, so it cannot know where a program such as `pip` writes.
 
 /// The programs that administer the machine, and the variable for the home directory.
 const FORBIDDEN_WORDS: [&str; 3] = ["sudo", "systemctl", "HOME"];
