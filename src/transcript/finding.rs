@@ -196,7 +196,7 @@ pub(crate) enum FindingKind {
     )]
     WouldLoseInPage,
     #[error(
-        "not updated, as this line may be no output, and would be lost; remove it, or if it is input, write it behind \
+        "not updated, as this line may be no output, and would be lost; remove it, or if it is input, write it after \
          its prompt, as in `Do you want to continue(y/n)?y`"
     )]
     WouldLoseInTranscript,
@@ -311,7 +311,8 @@ pub(crate) enum FindingKind {
     UncomparedStdout,
     /// `WouldInventAnswer` under `--accept-failures`.
     #[error(
-        "note: cancelled, as {cause}; to let the command run, remove the cancelled prompt's line, and {remedy}"
+        "note: the prompt was cancelled, as {cause}. To let the command run, first remove that prompt's line if it was \
+         saved. Then {remedy}. If the command is meant to fail, keep --accept-failures"
     )]
     Cancelled { cause: &'static str, remedy: &'static str },
     #[error(
@@ -320,8 +321,8 @@ pub(crate) enum FindingKind {
     )]
     ExpectsFailures(usize),
     #[error(
-        "note: the other commands have run, up to any stop, and this cluster keeps their changes; another update runs \
-         them again"
+        "note: the other commands have run, unless the check stopped above them; this cluster keeps any changes that \
+         they made, so undo those before you update again"
     )]
     RanOnLastingCluster,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.

@@ -35,11 +35,6 @@ impl Finding {
         self.kind.severity() == Severity::Warning
             || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))
     }
-
-    /// Returns whether this is an error that arises while a file runs, so that the commands above its line have run.
-    pub(crate) fn has_cut_run_short(&self) -> bool {
-        matches!(self.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout)
-    }
 }
 
 impl FindingKind {

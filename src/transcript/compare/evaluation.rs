@@ -348,7 +348,7 @@ impl Evaluation {
             }
         }
         let reason = reason(command, &printed, self.form);
-        if kind != FailureKind::Expected || (differs && !shows_cause(&expected, &reason)) {
+        if kind != FailureKind::Expected || (differs && !shows_cause(&expected, &printed, &reason)) {
             self.has_new_failure = true;
         }
         self.failures.push(Failure { number: command.number, reason, kind });

@@ -54,10 +54,12 @@ pub(super) fn reason(command: &Command, printed: &str, form: Form) -> String {
     error.to_string()
 }
 
-/// Returns whether a command's saved output has the cause with which a [`reason`] ends. In `deleteUser failed on server
-/// 0: This user doesn't exist`, that is the text after the colon. The output has the other words in another order.
-pub(super) fn shows_cause(expected: &str, reason: &str) -> bool {
-    expected.contains(reason.rsplit_once(": ").map_or(reason, |(_, cause)| cause))
+/// Returns whether a command's saved output has the cause that a [`reason`] names. A reason such as `imSymKey failed:
+/// a.key: No such file` is a summary, so only those parts between its colons count that the command has printed. If it
+/// has printed none of them, the cause counts as new.
+pub(super) fn shows_cause(expected: &str, printed: &str, reason: &str) -> bool {
+    let quoted: Vec<&str> = reason.split(": ").filter(|part| printed.contains(part)).collect();
+    !quoted.is_empty() && quoted.iter().all(|part| expected.contains(part))
 }
 
 /// Returns the explanation for a failure that a directive would prevent on a test cluster.

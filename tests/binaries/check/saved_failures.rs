@@ -73,6 +73,12 @@ fn a_failure_for_another_reason_is_new() {
     for (session, old, new) in [
         ("aws-cloudhsm>loginHSM CU alice wrong1234\n", "CU alice wrong", "CU nobody wrong"),
         ("Command: loginHSM -u CU -s alice -env PW\n", "-env PW", "-env OTHER"),
+        ("aws-cloudhsm>listUsers\n#! file first.txt\n", "#! file first", "#! file second"),
+        (
+            "Command: loginHSM -u CU -s alice -p crypto123\nCommand: imSymKey -f first -t 31 -l key -w 6\n",
+            "-f first",
+            "-f second",
+        ),
         (
             "aws-cloudhsm > key list\n",
             "> key list",
@@ -120,7 +126,7 @@ fn accept_failures_names_a_cancelled_confirmation_and_how_to_reach_the_hsm() {
         let log = check(&["--update", "--accept-failures", "--strict", file.path()]).with_code(0).stderr;
 
         let note = log.lines().find(|line| line.contains("kept:7: note: ")).unwrap_or_default();
-        assert!(note.contains("remove") && note.contains("--yes"), "{log}");
+        assert!(["remove", "--yes", "--accept-failures"].iter().all(|word| note.contains(word)), "{log}");
         // A script has become a transcript by now.
         assert_lacks(note, "next line");
         remove_lines(&file, |_, line| line.contains("^D"));
@@ -190,4 +196,14 @@ fn on_a_lasting_cluster_advice_to_update_again_says_that_commands_have_run() {
     }
     let on_test_cluster = Kept::new(&format!("{LOGIN}{ACTIVATE}"));
     assert_lacks(&check(&["--update", on_test_cluster.path()]).with_code(1).stderr, HAVE_RUN);
+}
+
+#[test]
+fn no_command_has_run_if_the_cluster_is_stopped_or_the_page_is_invalid() {
+    let cluster = Cluster::new(1);
+    let config = cluster.config();
+    for (directive, code) in [("", 1), ("<!-- #! bogus 1 -->\n", 2)] {
+        let page = Page::new(format!("{directive}```\naws-cloudhsm>listUsers\n```\n"));
+        assert_lacks(&page.report(&["--update", "--config", utf8(&config)], code), HAVE_RUN);
+    }
 }

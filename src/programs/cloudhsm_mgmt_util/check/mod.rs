@@ -265,13 +265,8 @@ impl CheckArguments {
             let protection = Protection::default().with_stdout_rule(stdout_rule);
             let (played, reports) = console::capture_reports(|| {
                 let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
-                protection.apply(|| self.play(hsms, &file, worker)).map(|played| (played, file))
+                Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
             });
-            let has_run = match &played {
-                Ok((played, _)) => played.has_run,
-                Err(errors) => errors.iter().any(Finding::has_cut_run_short),
-            };
-            checked.ran_update_on_lasting_cluster = has_run && self.update && hsms.is_lasting();
             match played {
                 Ok((mut played, file)) => {
                     played.findings.extend(self.deletion_in_later_file(hsms, &played, later));
@@ -334,6 +329,7 @@ impl CheckArguments {
         let (verdict, findings) = verdict::judge(findings, self.mode());
         checked.case.diff = played.diff(&file.name);
         checked.case.conclude(verdict, findings);
+        checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;
         if verdict == Verdict::Updated {
             if played.has_new_failure {
                 checked.case.findings.push(FindingKind::ExpectsFailures(played.failures.len()).into());
@@ -422,7 +418,11 @@ impl CheckArguments {
                 && hsms.has_safety_stops()
                 && !self.accept_failures;
             let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
-            [error].into_iter().chain(stop).collect()
+            let has_run_partly =
+                matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
+            let note = (has_run_partly && self.update && hsms.is_lasting())
+                .then(|| FindingKind::RanOnLastingCluster.into());
+            [error].into_iter().chain(stop).chain(note).collect()
         })
     }
 

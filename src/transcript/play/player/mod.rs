@@ -441,7 +441,7 @@ impl<S: Stage> Player<S> {
         log.keep(line);
         log.not_played(self.next, if kind.is_run_input() { UNUSED_INPUT.to_owned() } else { redacted(line) });
         // There are two explanations of why the line was not played. First, it may answer a prompt that its command has
-        // not shown. If that command was not played either, its report has cleared `last_prompt`.
+        // not shown. If that command was not played either, this function has cleared `last_prompt` at its line.
         let has_command_run = log.current().is_some() && self.last_prompt.is_some();
         if self.form.is_written_by_hand()
             && step.answer().is_some_and(|(prompt, _)| is_confirmation(prompt))
