@@ -3,7 +3,8 @@
 use std::fs;
 
 use testutils::cluster::{Cluster, unused_net};
-use testutils::needs;
+use testutils::cover::{RUN, VAR_LIB};
+use testutils::needs_cover;
 
 use super::clone::beside;
 
@@ -11,9 +12,10 @@ use super::clone::beside;
 fn with_unit(script: &str) -> String {
     let home = Cluster::new(1);
     let (net, port) = unused_net();
+    let [cover_var_lib, cover_run] = [VAR_LIB.script(), RUN.script()];
     let script = format!(
         "mkdir -p unit/systemd/system; touch unit/systemd/system/hsmd.service
-         mount -t tmpfs tmpfs /var/lib; mount -t tmpfs tmpfs /run; mount --bind unit/systemd /lib/systemd
+         {cover_var_lib}; {cover_run}; mount --bind unit/systemd /lib/systemd
          hsmd cluster init /var/lib/private/hsmd --net {net}.0 --port {port} > /dev/null
          ln -s private/hsmd /var/lib/hsmd; mkdir -p /run/systemd/system
          {script}"
@@ -28,7 +30,7 @@ fn next_steps(printed: &str) -> Vec<&str> {
 
 #[test]
 fn a_restoration_is_stopped_and_started_with_systemctl_if_systemd_runs() {
-    needs!("unshare");
+    needs_cover!(VAR_LIB, RUN);
     let printed = with_unit(
         "hsmd backup /var/lib/hsmd backup
          hsmd restore /var/lib/hsmd backup 2>&1 | tee refusal; tail -n 2 refusal | sh -e; hsmd restore other backup
@@ -44,7 +46,7 @@ fn a_restoration_is_stopped_and_started_with_systemctl_if_systemd_runs() {
 
 #[test]
 fn a_stopped_unit_is_started() {
-    needs!("unshare");
+    needs_cover!(VAR_LIB, RUN);
     let printed = with_unit(
         "hsmd cluster add-member /var/lib/hsmd
          ! cloudhsm_mgmt_util /var/lib/hsmd -c quit
@@ -59,7 +61,7 @@ fn a_stopped_unit_is_started() {
 
 #[test]
 fn a_running_unit_is_restarted_for_a_new_member() {
-    needs!("unshare");
+    needs_cover!(VAR_LIB, RUN);
     let printed = with_unit(
         "hsmd run /var/lib/hsmd 2> /dev/null & trap 'kill $!' EXIT
          hsmd wait /var/lib/hsmd; hsmd cluster add-member /var/lib/hsmd
@@ -74,14 +76,14 @@ fn a_running_unit_is_restarted_for_a_new_member() {
 
 #[test]
 fn the_advice_for_an_unknown_directory_names_the_unit_as_an_exception() {
-    needs!("unshare");
+    needs_cover!(VAR_LIB, RUN);
     let printed = with_unit("hsmd cluster bundle /var/lib/hsmd bundle; ! cloudhsm_mgmt_util bundle -c quit");
     assert!(printed.contains("for /var/lib/hsmd, use systemctl"), "{printed}");
 }
 
 #[test]
 fn a_start_outside_the_unit_gets_a_warning() {
-    needs!("unshare");
+    needs_cover!(VAR_LIB, RUN);
     let printed = with_unit("trap 'hsmd stop /var/lib/hsmd' EXIT; hsmd start /var/lib/hsmd");
     assert!(
         printed.contains("run `hsmd stop /var/lib/hsmd`, and then `systemctl restart hsmd`"),

@@ -1,6 +1,7 @@
 //! What comes with the tools: help, completions, the installed names of the programs, and examples.
 
 mod client;
+mod cover;
 mod generate;
 mod help;
 mod library;

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use tempfile::TempDir;
+use testutils::cover::OPT;
 use testutils::environment::clean_command;
-use testutils::needs;
 use testutils::process::{Exited, program_path, run, utf8};
+use testutils::{needs, needs_cover};
 
 const PAGE: &str = "\
 <!-- #! cluster 2 -->
@@ -58,7 +59,8 @@ fn the_second_workflow_runs_pytest() {
 
 #[test]
 fn the_third_workflow_runs_an_old_script() {
-    needs!("git", "ip", "jq", "unshare");
+    needs!("git", "ip", "jq");
+    needs_cover!(OPT);
     let mut job = Job::new("github-script.yml");
     job.copy("examples/old_script/script.sh", "script.sh");
     job.copy("examples/old_script/setup.txt", "setup.txt");
@@ -104,7 +106,8 @@ fn the_manual_has_the_recipe_of_the_third_workflow() {
 
 #[test]
 fn the_recipe_of_the_manual_runs_twice_in_a_container_with_or_without_service() {
-    needs!("git", "ip", "jq", "unshare");
+    needs!("git", "ip", "jq");
+    needs_cover!(OPT);
     let [own_directories, install, replace_systemd, write_setup, run_script] = recipe();
     let service = Path::new("/usr/sbin/service");
     for has_service in [false, service.exists()] {
@@ -171,9 +174,8 @@ const FETCH: &str = "Fetch the source of the tools";
 const INSTALL: &str = "Install the tools where AWS's are";
 const RUN_SCRIPT: &str = "Run the script";
 
-/// Runs a step as root of its own namespaces, with the job's directories for `/opt` and `/etc/systemd`.
+/// Runs a step as root of its own namespaces, with the job's directory for `/etc/systemd`.
 const ISOLATED: &str = r#"
-mount --bind "$RUNNER_TEMP/../opt" /opt
 mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
 PATH=$PATH:/usr/sbin
 ip link set lo up
@@ -183,13 +185,12 @@ bash -ec "$0"
 
 /// Runs a script as [`ISOLATED`] does, but without systemd, and with only the job's init scripts and system programs.
 const CONTAINER: &str = r#"
-mount --bind "$RUNNER_TEMP/../opt" /opt
 mount --bind "$RUNNER_TEMP/../systemd" /etc/systemd
 # A minimal system lacks this mount point, so it goes into a private /etc of links.
 if [ ! -d /etc/init.d ]; then
-    mount --rbind /etc /mnt
+    mount --rbind /etc "$RUNNER_TEMP/../etc"
     mount -t tmpfs none /etc
-    ln -s /mnt/* /etc
+    ln -s "$RUNNER_TEMP"/../etc/* /etc
     mkdir /etc/init.d
 fi
 mount --bind "$RUNNER_TEMP/../init.d" /etc/init.d
@@ -223,14 +224,14 @@ until grep -q 'Ready !' unit.log && grep -q 'server 1' unit.log; do kill -0 $!; 
 struct Job {
     workflow: String,
     home: TempDir,
-    /// The command to which a step's script is appended.
-    shell: Vec<&'static str>,
+    /// [`ISOLATED`] or [`CONTAINER`], if the steps run in namespaces. They then have the job's directory for `/opt`.
+    isolation: Option<&'static str>,
 }
 
 impl Job {
     fn new(name: &str) -> Self {
         let workflow = fs::read_to_string(Path::new("examples/ci").join(name)).unwrap();
-        let job = Self { workflow, home: tempfile::tempdir().unwrap(), shell: vec!["bash", "-ec"] };
+        let job = Self { workflow, home: tempfile::tempdir().unwrap(), isolation: None };
         fs::create_dir(job.path("work")).unwrap();
         fs::write(job.path("path"), "").unwrap();
         job
@@ -280,17 +281,17 @@ impl Job {
             run(clean_command("sh").args(["-c", install]).arg(self.path(name)), script).with_code(0);
         }
         fs::write(self.path("path"), format!("{}\n", self.path("bin").display())).unwrap();
-        self.shell = vec!["unshare", "--map-root-user", "--mount", "--net", "bash", "-ec", ISOLATED];
+        self.isolation = Some(ISOLATED);
     }
 
     /// Works like [`isolate`](Self::isolate), but nothing stands in for systemd.
     fn isolate_as_container(&mut self) {
         self.isolate();
         fs::remove_file(self.path("bin/service")).unwrap();
-        for directory in ["init.d", "sbin"] {
+        for directory in ["etc", "init.d", "sbin"] {
             fs::create_dir(self.path(directory)).unwrap();
         }
-        *self.shell.last_mut().unwrap() = CONTAINER;
+        self.isolation = Some(CONTAINER);
     }
 
     /// Returns the lines of a step below its name, without comments.
@@ -325,11 +326,24 @@ impl Job {
 
     /// Returns the command that runs a script in the user's checkout, with the runner's variables.
     fn command(&self, script: &str) -> Command {
-        let mut shell = clean_command(self.shell[0]);
-        shell.args(&self.shell[1..]).arg(script).current_dir(self.path("work"));
+        let mut shell = self.shell();
+        shell.arg(script).current_dir(self.path("work"));
         let added = fs::read_to_string(self.path("path")).unwrap().replace('\n', ":");
         shell.env("PATH", added + &std::env::var("PATH").unwrap()).env("RUNNER_TEMP", self.path("temp"));
         shell.env("GITHUB_PATH", self.path("path")).env("GITHUB_OUTPUT", self.path("output"));
         shell
+    }
+
+    /// Returns the command to which a step's script is appended.
+    fn shell(&self) -> Command {
+        let Some(isolation) = self.isolation else {
+            let mut bash = clean_command("bash");
+            bash.arg("-ec");
+            return bash;
+        };
+        let wrapper = OPT.script_with(&self.path("opt")) + isolation;
+        let mut unshare = clean_command("unshare");
+        unshare.args(["--map-root-user", "--mount", "--net", "bash", "-ec", &wrapper]);
+        unshare
     }
 }

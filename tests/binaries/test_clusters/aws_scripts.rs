@@ -2,13 +2,13 @@
 
 use std::{env, fs};
 
+use testutils::cover::OPT;
 use testutils::environment::clean_command;
-use testutils::needs;
 use testutils::process::{Exited, hsmd, program_path, run};
+use testutils::{needs, needs_cover};
 
-/// Installs the programs and the templates in a private `/opt`, as a package does.
+/// Installs the programs and the templates in `/opt`, as a package does.
 const INSTALL: &str = r#"
-mount -t tmpfs tmpfs /opt
 ETC=/opt/cloudhsm/etc
 mkdir -p $ETC
 ln -s "$PROGRAMS" /opt/cloudhsm/bin
@@ -21,14 +21,14 @@ fn with_package(commands: &str, script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("script"), script).unwrap();
     let mut shell = clean_command("unshare");
-    shell.args(["--map-root-user", "--mount", "sh", "-ec", &format!("{INSTALL}{commands}")]);
+    shell.args(["--map-root-user", "--mount", "sh", "-ec", &format!("{}{INSTALL}{commands}", OPT.script())]);
     shell.env("PROGRAMS", program_path("hsmd").parent().unwrap()).env("SOURCE", env::current_dir().unwrap());
     run(shell.current_dir(&home), "")
 }
 
 #[test]
 fn the_example_runs_with_the_command_of_the_manual_on_a_read_only_installation() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let command = "/opt/cloudhsm/bin/hsmd exec --setup setup.txt -- ./script.sh";
     for page in ["README.md", "docs/aws-scripts.md"] {
         assert!(fs::read_to_string(page).unwrap().contains(command), "{page}");
@@ -45,7 +45,7 @@ fn the_example_runs_with_the_command_of_the_manual_on_a_read_only_installation()
 
 #[test]
 fn every_name_of_an_installed_file_gives_the_session_of_the_variable() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let script = r#"
         console() { cloudhsm_mgmt_util "$@" -c listUsers 2>&1; }
         keys() { key_mgmt_util "$@" singlecmd listUsers 2>&1; }
@@ -66,7 +66,7 @@ fn every_name_of_an_installed_file_gives_the_session_of_the_variable() {
 
 #[test]
 fn the_session_has_directives_and_protects_key_files_but_lacks_the_clone() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let script = r#"
         cloudhsm_mgmt_util $ETC/cloudhsm_mgmt_util.cfg -c listUsers | grep -c '^Users on server'
         key_mgmt_util singlecmd loginHSM -u CU -s app -p password1 genSymKey -t 31 -s 32 -l a | grep -c 'Node id'
@@ -83,7 +83,7 @@ fn the_session_has_directives_and_protects_key_files_but_lacks_the_clone() {
 
 #[test]
 fn everything_else_keeps_its_error() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let console = "cloudhsm_mgmt_util -c listUsers";
     let installed = &format!("{console} $ETC/cloudhsm_mgmt_util.cfg");
     let placeholder = "%%HSM_IP_ADDRESS%%";
@@ -131,7 +131,8 @@ expect eof
 
 #[test]
 fn without_a_setup_an_expect_script_activates_the_cluster() {
-    needs!("expect", "unshare");
+    needs!("expect");
+    needs_cover!(OPT);
     let shown = with_package("hsmd exec --no-setup -- expect script", ACTIVATION).with_code(0).stdout;
     assert_eq!(shown.matches("changePswd success").count(), 2, "{shown}");
     assert_eq!(shown.matches("loginHSM success").count(), 4, "{shown}");

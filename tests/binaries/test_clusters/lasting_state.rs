@@ -3,9 +3,10 @@
 use std::{env, fs};
 
 use testutils::cluster::{Cluster, unused_net};
+use testutils::cover::OPT;
 use testutils::environment::clean_command;
-use testutils::needs;
 use testutils::process::{Exited, console, program_path, quoted, run};
+use testutils::{needs, needs_cover};
 
 use crate::hints::followed_hints::between;
 
@@ -27,13 +28,13 @@ fn with_installation(script: &str) -> Exited {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let directory = format!("DIR={}", cluster.path("").display());
-    let script = format!("mount -t tmpfs tmpfs /opt; mkdir -p /opt/cloudhsm/etc\n{script}");
+    let script = format!("{}; mkdir -p /opt/cloudhsm/etc\n{script}", OPT.script());
     shell(&[&directory, "unshare", "--map-root-user", "--mount"], &script)
 }
 
 #[test]
 fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
-    needs!("unshare");
+    needs_cover!(OPT);
     for (line, warns) in [
         ("key_mgmt_util", true),
         ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\"", false),
@@ -52,7 +53,7 @@ fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
 
 #[test]
 fn the_hint_of_a_tool_under_exec_works_in_the_outer_shell() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let template = quoted(fs::canonicalize("config/cloudhsm_client.cfg").unwrap());
     let configured = r#"cd /opt/cloudhsm/etc; cp "$DIR/cloudhsm_mgmt_util.cfg" ."#;
     let with_template = &format!("{configured}; cp {template} .");
@@ -71,7 +72,7 @@ fn the_hint_of_a_tool_under_exec_works_in_the_outer_shell() {
 
 #[test]
 fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
-    needs!("unshare");
+    needs_cover!(OPT);
     let (net, _) = unused_net();
     for (preparation, options, suggests) in [
         (":", "", true),
@@ -91,9 +92,10 @@ fn configure_suggests_a_cluster_only_where_that_loses_nothing() {
 /// A source build has no `/opt/cloudhsm`. The script has a network of its own, because it uses the default addresses.
 #[test]
 fn the_first_configure_of_a_source_build_leads_to_a_working_console() {
-    needs!("ip", "unshare");
+    needs!("ip");
+    needs_cover!(OPT);
     let isolated = |script: &str| {
-        let script = format!("mount -t tmpfs tmpfs /opt; ip link set lo up\n{script}");
+        let script = format!("{}; ip link set lo up\n{script}", OPT.script());
         shell(&["unshare", "--map-root-user", "--mount", "--net"], &script)
     };
     let log = isolated("! configure --cmu 127.0.1.1").stderr;

@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-use crate::tools::is_installed;
+use crate::cover::OPT;
 use crate::wait::{LIMIT_VARIABLE, wait_limit};
 
 /// The caller's variables that are passed on. All others are dropped.
@@ -59,18 +59,18 @@ pub fn clean_command(program: impl AsRef<OsStr>) -> Command {
 
 /// Returns a command for a program that reads the default paths, and must find nothing there.
 ///
-/// If this machine has `/opt/cloudhsm`, a mount namespace hides it. Where that is not allowed, the test is skipped.
+/// If this machine has `/opt/cloudhsm`, a mount namespace hides it. Where that is not possible, the test is skipped.
 pub fn without_installation(program: impl AsRef<OsStr>) -> Option<Command> {
     if !Path::new("/opt/cloudhsm").exists() {
         return Some(clean_command(program));
     }
-    if !is_installed("unshare") {
+    if !OPT.is_possible() {
         return None;
     }
 
-    let hide = r#"mount -t tmpfs tmpfs /opt/cloudhsm && exec "$0" "$@""#;
+    let hide = format!(r#"{}; exec "$0" "$@""#, OPT.script());
     let mut command = clean_command("unshare");
-    command.args(["--map-root-user", "--mount", "sh", "-c", hide]).arg(program);
+    command.args(["--map-root-user", "--mount", "sh", "-c", &hide]).arg(program);
     Some(command)
 }
 

@@ -47,6 +47,7 @@ mod capture;
 pub mod close_relay;
 pub mod cluster;
 pub mod commit_relay;
+pub mod cover;
 pub mod environment;
 pub mod family;
 pub mod older_hsm;
