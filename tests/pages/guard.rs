@@ -9,6 +9,12 @@ const FORBIDDEN_WORDS: [&str; 3] = ["sudo", "systemctl", "HOME"];
 /// The directories in `/` that belong to the machine, or to its users.
 const FORBIDDEN_DIRECTORIES: [&str; 7] = ["etc", "home", "opt", "root", "srv", "usr", "var"];
 
+/// Where Cargo builds by default. If the build under test is elsewhere, these directories may have an older one.
+const DEFAULT_BUILDS: [&str; 2] = ["target/debug", "target/release"];
+
+/// The options with which a `configure` program only prints.
+const PRINTING_OPTIONS: [&str; 5] = ["--generate", "--help", "--template", "--version", "-h"];
+
 /// Lines of the runbooks that pages save as examples. `check` only reads them, and no shell runs them.
 const ONLY_READ: [&str; 2] = ["    $ sudo key_mgmt_util\n", "    ssh bastion\n    cd /opt/cloudhsm/bin\n"];
 
@@ -19,13 +25,17 @@ const OWN: &str = "/own";
 /// may themselves lie in a directory such as `/var/tmp`.
 pub(crate) fn check_script(script: &str, own_paths: &[&str]) -> Result<(), String> {
     let script = ONLY_READ.iter().fold(script.to_owned(), |script, lines| script.replace(lines, "\n"));
-    for line in script.lines() {
+    // A backslash at the end of a line continues its command.
+    for line in script.replace("\\\n", "").lines() {
         let examined = own_paths.iter().fold(line.to_owned(), |line, path| line.replace(path, OWN));
         let mut words = examined.split(|letter| !is_plain(letter) && letter != '~');
-        if words.any(is_forbidden) || has_bare_cd(line) {
+        if words.any(is_forbidden) || has_bare_cd(line) || edits_default_config(&examined) {
             return Err(format!(
                 "nothing was run, as this line may change the machine; add it to NOT_RUN: {line}"
             ));
+        }
+        if DEFAULT_BUILDS.iter().any(|build| examined.contains(build)) {
+            return Err(format!("nothing was run, as this line may not use the build under test: {line}"));
         }
     }
     Ok(())
@@ -63,4 +73,27 @@ fn is_forbidden(word: &str) -> bool {
 /// Without an argument, `cd` enters the home directory.
 fn has_bare_cd(line: &str) -> bool {
     line.split([';', '&', '|', '(', ')', '>', '#']).any(|command| command.trim() == "cd")
+}
+
+/// Returns whether a line runs a `configure` program without naming the file to edit. The program would then edit its
+/// default file in `/opt/cloudhsm/etc`.
+fn edits_default_config(line: &str) -> bool {
+    line.split([';', '&', '|', '(', ')', '`', '#']).any(|command| {
+        let words: Vec<_> = command.split(|letter| !is_plain(letter)).collect();
+        // The program need not be the first word, as in `hsmd exec -- sh -c 'configure -m'`.
+        words.iter().enumerate().any(|(index, word)| lacks_config_option(word, &words[index + 1..]))
+    })
+}
+
+fn lacks_config_option(program: &str, arguments: &[&str]) -> bool {
+    let has = |option| arguments.contains(&option);
+    if PRINTING_OPTIONS.into_iter().any(has) {
+        return false;
+    }
+    match program.rsplit('/').next().unwrap() {
+        // These two actions always edit the console's file. The others edit only a named file, if there is one.
+        "configure" if has("-m") || has("--cmu") => !has("--cmu-config"),
+        "configure" => !has("--cmu-config") && !has("--client-config"),
+        name => name.starts_with("configure-") && !has("--config"),
+    }
 }

@@ -115,6 +115,7 @@ type Output = (&'static str, fn(&str));
 const OUTPUT_CHECKS: &[Output] = &[
     ("docs/reference/configuration.md", all_hsms_are_configured),
     ("docs/hsms/deployment.md", both_hsms_are_up),
+    ("docs/clients/jce.md", the_jar_is_made_of_the_build_under_test),
     ("docs/quorum.md", the_quorum_creates_a_user),
     ("docs/recovery.md", all_hashes_are_equal),
 ];
@@ -290,6 +291,10 @@ fn messages_are_those_of_the_programs(pages: &[Page]) {
     for part in messages.iter().flat_map(|message| message.split('…')) {
         assert!(source.contains(part), "{part}");
     }
+}
+
+fn the_jar_is_made_of_the_build_under_test(printed: &str) {
+    assert!(printed.starts_with(&format!("/tmp/{}/debug/cloudhsm-jce-", play::TARGET)), "{printed}");
 }
 
 fn the_quorum_creates_a_user(printed: &str) {

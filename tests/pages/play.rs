@@ -1,6 +1,7 @@
 //! Runs the commands of a page with the programs under test, on addresses that no other page uses.
 
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
@@ -34,6 +35,10 @@ pub(crate) fn program(name: &str) -> Command {
 
 /// AWS's configuration directory. Each page gets its own substitute.
 const ETC: &str = "/opt/cloudhsm/etc";
+
+/// The directory in each sandbox that stands for Cargo's target directory. Its `debug` is a link to the build under
+/// test, so that a script such as `java/build-jar` finds that build, whatever its location and its profile.
+pub(crate) const TARGET: &str = "cargo-target";
 
 /// Command lines that use the default configuration files, each with a version that names the substitutes.
 const IMPLICIT_CONFIGS: [(&str, &str); 2] = [
@@ -96,6 +101,10 @@ pub(crate) struct Sandbox {
 impl Sandbox {
     pub(crate) fn new() -> Self {
         let directory = tempfile::tempdir().unwrap();
+        let target = directory.path().join(TARGET);
+        fs::create_dir(&target).unwrap();
+        symlink(program_directory(), target.join("debug")).unwrap();
+
         let nets = std::array::from_fn(|_| unused_net().0);
         Self { home: directory.path().display().to_string(), directory, nets, service_port: unused_port() }
     }
@@ -129,13 +138,14 @@ impl Sandbox {
         let copy = Some(root).filter(|root| *root != Path::new("."));
         let daemons: Vec<_> =
             copy.into_iter().chain([self.directory.path()]).map(BackgroundDaemons::below).collect();
-        let mut printed = self.documented(&run(&format!("{script}{LEAVES_NO_STATE}"), root));
+        let target = self.directory.path().join(TARGET);
+        let mut printed = self.documented(&run(&format!("{script}{LEAVES_NO_STATE}"), root, &target));
         // A daemon exits a moment after `hsmd stop` has returned.
         let ended = poll(|| daemons.iter().all(|daemons| daemons.ids().is_empty()).then_some(()));
         assert!(ended.is_some(), "{}: leaves an HSM running; add: hsmd stop", page.path);
 
         let mut left = fs::read_dir(&self.directory).unwrap().map(|entry| entry.unwrap().path());
-        let left = left.find(|path| path.is_dir() && !path.ends_with("opt"));
+        let left = left.find(|path| path.is_dir() && !path.ends_with("opt") && *path != target);
         assert!(left.is_none(), "{}: leaves a directory behind: {left:?}", page.path);
         let mut blocks = Vec::new();
         for (number, block) in page.blocks.iter().enumerate() {
@@ -210,7 +220,7 @@ fn with_net(line: &str) -> String {
 }
 
 /// Runs a script with the programs in the path, and returns what it prints.
-fn run(script: &str, root: &Path) -> String {
+fn run(script: &str, root: &Path, target: &Path) -> String {
     let path = format!("{}:{}", program_directory().display(), std::env::var("PATH").unwrap());
     // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
@@ -218,6 +228,7 @@ fn run(script: &str, root: &Path) -> String {
     let ran = clean_command("bash")
         .args(["-emc", &script])
         .env("PATH", path)
+        .env("CARGO_TARGET_DIR", target)
         // Not part of the script, where the sandbox would rewrite a checkout under /tmp.
         .env("CHECKOUT", env!("CARGO_MANIFEST_DIR"))
         .current_dir(root)
