@@ -35,7 +35,7 @@ pub enum DevError {
     #[error(transparent)]
     Identity(#[from] PemError),
     /// The cluster's CA certificate cannot be used.
-    #[error(transparent)]
+    #[error("{0}{remedy}", remedy = ca_remedy(.0))]
     Anchor(#[from] AnchorError),
     /// The directory cannot be shared with other programs.
     #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
@@ -63,4 +63,10 @@ pub enum DevError {
     /// The HSM type does not support the mode.
     #[error(transparent)]
     Mode(#[from] ClusterModeError),
+}
+
+/// The message for a missing CA certificate is AWS's, and names no path. Returns the advice to append to that message.
+fn ca_remedy(error: &AnchorError) -> String {
+    let AnchorError::Missing(path) = error else { return String::new() };
+    format!("; copy the cluster's customerCA.crt to {}", path.display())
 }

@@ -46,6 +46,16 @@ fn missing_files_are_named_with_a_next_step() {
 }
 
 #[test]
+fn the_missing_ca_certificate_of_a_dev_directory_is_named() {
+    shell(
+        r#"cloudhsm_mgmt_util --dev 1 --dev-dir kept -c quit; rm kept/customerCA.crt
+        fails cloudhsm_mgmt_util --dev-dir kept -c quit 2> log
+        cp kept/hsm0/customerCA.crt "$(sed -n 's/.*not exist at given path; copy .*customerCA.crt to //p' log)"
+        cloudhsm_mgmt_util --dev-dir kept -c quit"#,
+    );
+}
+
+#[test]
 fn the_tools_name_each_others_commands() {
     let output = shell(
         "fails cloudhsm-cli listUsers

@@ -66,3 +66,9 @@ fn an_unusual_character_in_json_is_named() {
     needs!("pkcs11-tool");
     table("json");
 }
+
+#[test]
+fn a_missing_ca_certificate_is_named_by_its_path() {
+    needs!("pkcs11-tool", "engine", "java");
+    table("missing_ca");
+}
