@@ -215,6 +215,11 @@ pub(crate) enum FindingKind {
         "warning: the file showed a failure here, and the command now succeeds; if that is right, remove the failure"
     )]
     NowSucceeds,
+    /// `NowSucceeds` in a file that has been updated.
+    #[error(
+        "warning: the file showed a failure here, and the command now succeeds; the file now expects that"
+    )]
+    SavedSuccess,
     #[error(
         "warning: the values named [={0}] were equal, and now differ; if that is right, give them two names"
     )]
@@ -225,17 +230,22 @@ pub(crate) enum FindingKind {
         "hint: if the page leaves the login to its reader, <!-- #! run {0} --> above this block types it"
     )]
     NeedsLogin(&'static str),
-    #[error("hint: if this key exists already, generate it in a setup, below <!-- #! next key HANDLE -->")]
+    #[error(
+        "hint: if this key exists already, generate it in a setup, below <!-- #! next key HANDLE -->; {FOR_PAIR}"
+    )]
     NeedsKey,
-    #[error("hint: the new key has another handle; <!-- #! next key HANDLE --> above this block chooses it")]
+    #[error(
+        "hint: the new key has another handle; <!-- #! next key HANDLE --> above this block chooses it; {FOR_PAIR}"
+    )]
     OtherHandle,
     #[error(
         "hint: if the user has another ID, <!-- #! next user ID --> above the user's creation chooses it"
     )]
     NeedsUser,
     #[error(
-        "hint: this line has another cluster's address, which a page may show; to keep it, put the session into a \
-         fenced block (```) of a .md file"
+        "hint: this line has another cluster's address, which a page may show; to keep it, move the session into a \
+         fenced block (```) of a .md file, below a line <!-- #! cluster N -->, without which a check of its directory \
+         skips that file"
     )]
     OtherAddress,
     #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]
@@ -325,6 +335,11 @@ pub(crate) enum FindingKind {
          they made, so undo those before you update again"
     )]
     RanOnLastingCluster,
+    #[error(
+        "note: next time, update this file alone, as any other file that has run would repeat its changes; once this \
+         file's commands succeed, go on with any file that was not run"
+    )]
+    UpdateAlone,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
     #[error("note: an injected fault outlives this check; {0}")]
     StandingFault(String),
@@ -333,6 +348,8 @@ pub(crate) enum FindingKind {
 }
 
 const USE_FILE: &str = "let the command write to a file, and put `#! file PATH` below it";
+
+const FOR_PAIR: &str = "for a key pair, write <!-- #! next key PUBLIC_HANDLE PRIVATE_HANDLE -->";
 
 const SKIP: &str = "or move it to a block of its own below <!-- #! skip -->";
 

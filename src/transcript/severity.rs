@@ -26,8 +26,8 @@ pub(crate) enum Severity {
 }
 
 impl Finding {
-    /// Returns whether this finding fails the file under `--strict`. Warnings do, and so do the two caveats whose
-    /// messages begin with `warning:`.
+    /// Returns whether this finding fails the file under `--strict`. Warnings do, and so do the two caveats that
+    /// warn of a difference before it is saved.
     ///
     /// This also returns `true` for the reasons why a file was skipped, such as `NoTest`, but `--strict` does not apply to
     /// a skipped file.
@@ -106,7 +106,9 @@ impl FindingKind {
             | Self::WouldLoseStdout
             | Self::Incomplete
             | Self::ChangedOnDisk => Severity::Refusal,
-            Self::RecordedFailure(_) | Self::NowSucceeds | Self::NameDiffers(_) => Severity::Caveat,
+            Self::RecordedFailure(_) | Self::NowSucceeds | Self::SavedSuccess | Self::NameDiffers(_) => {
+                Severity::Caveat
+            }
             Self::NotActivated(_)
             | Self::NeedsLogin(_)
             | Self::NeedsKey
@@ -139,6 +141,7 @@ impl FindingKind {
             | Self::Cancelled { .. }
             | Self::ExpectsFailures(_)
             | Self::RanOnLastingCluster
+            | Self::UpdateAlone
             | Self::StandingFault(_)
             | Self::SkippedSetup => Severity::Note,
         }

@@ -7,6 +7,7 @@ use testutils::process::{run, utf8};
 
 use super::page::{HEAD, Page, assert_has, fenced};
 use super::{Kept, check};
+use crate::hints::followed_hints::between;
 
 const KEYS: &str = "Command: loginHSM -u CU -s alice -p crypto123";
 
@@ -23,6 +24,29 @@ fn another_handle_or_user_id_is_chosen_by_the_directive_that_the_hint_names() {
     assert_eq!(report.matches("hint:").count(), 1, "{report}");
     assert_has(&page("<!-- #! next key 262177 -->").report(&[], 1), "<!-- #! next user ID -->");
     page("<!-- #! next key 262177 -->\n<!-- #! next user 9 -->").report(&[], 0);
+}
+
+#[test]
+fn both_hints_at_a_handle_have_the_form_for_a_key_pair() {
+    let generate = "genECCKeyPair -i 2 -l pair";
+    let in_setup = format!("<!--\n#! setup loginHSM CU alice crypto123\n#! setup {generate}\n-->\n");
+    let in_block = fenced(&format!(
+        "{KEYS}\nCommand: {generate}\n...\nCfm3GenerateKeyPair: public key handle: 262176 private key handle: 262177\n..."
+    ));
+    // Only the private key can be shared.
+    let share = fenced("aws-cloudhsm>loginHSM CU alice crypto123\naws-cloudhsm>shareKey 262177 4 1");
+
+    for (generation, hint) in [(in_setup, "generate it in a setup"), (in_block, "has another handle")] {
+        let page = |directive: &str| {
+            Page::with(&format!(
+                "<!-- #! setup createUser CU bob crypto456 -->\n{directive}\n{generation}{share}"
+            ))
+        };
+        let report = page("").report(&[], 1);
+
+        let (_, form) = between(&report, hint, "\n").split_once("for a key pair, write ").unwrap();
+        page(&form.replace("PUBLIC_HANDLE", "262176").replace("PRIVATE_HANDLE", "262177")).report(&[], 0);
+    }
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod passwords;
 mod pipes;
 mod prose;
 mod recordings;
+mod repeated_updates;
 mod reports;
 mod saved_failures;
 mod scenarios;

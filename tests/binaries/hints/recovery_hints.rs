@@ -119,6 +119,13 @@ fn a_session_from_another_cluster_passes_in_the_advised_form() {
         check("aws.md", &format!("```\n{session}```\n")).with_code(0);
     }
 
+    let log = check("aws.transcript", &foreign).stderr;
+    let directive = between(between(&log, HINT, "\n"), "<!--", "-->").replace('N', "2");
+    fs::create_dir(home.path("../pages")).unwrap();
+    fs::write(home.path("../pages/aws.md"), format!("<!--{directive}-->\n```\n{foreign}```\n")).unwrap();
+    let summary = beside(&home, "cloudhsm_mgmt_util check --dev 2 pages").with_code(0).stdout;
+    assert!(summary.ends_with("1 transcript passed\n"), "{summary}");
+
     let other_difference = own.replace("Users on server 1", "Users on server 7");
     assert!(!check("own.transcript", &other_difference).with_code(1).stderr.contains(HINT));
 }

@@ -130,6 +130,9 @@ struct Checked {
     update: Option<(TextFile, String)>,
     /// Whether `--update` has run commands whose changes last, so that a second update would repeat those changes.
     ran_update_on_lasting_cluster: bool,
+    /// Whether `--update` has tried this file as one of several on a lasting cluster. The same command line would then
+    /// also repeat the changes of the other files.
+    shares_lasting_update: bool,
 }
 
 impl CheckArguments {
@@ -172,6 +175,7 @@ impl CheckArguments {
         let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
         let jobs = if self.hsms.is_configured() { 1 } else { jobs };
         let count = found.len();
+        let tests = found.iter().filter(|file| file.verdict.is_none()).count();
         let stop = Arc::new(OnceLock::new());
         let fail_fast = self.fail_fast;
         // A file can still fail when its update is written, and the next file must not have started by then.
@@ -179,7 +183,7 @@ impl CheckArguments {
         let workers_stop = Arc::clone(&stop);
         let work = move |index, worker: &Worker| {
             let (file, later) = found.get(index..)?.split_first()?;
-            Some(self.check_file(&hsms, file, later, worker, &workers_stop))
+            Some(self.check_file(&hsms, file, later, tests, worker, &workers_stop))
         };
         let size_noted = Once::new();
         let signal =
@@ -233,7 +237,7 @@ impl CheckArguments {
     }
 
     /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
-    /// order of the files. `later` has the files that follow this file.
+    /// order of the files. `later` has the files that follow this file, and `tests` is the number of all files to play.
     ///
     /// If no further file may start after this file, `stop` is set to the reason. If `stop` is already set, the file is
     /// not played.
@@ -242,6 +246,7 @@ impl CheckArguments {
         hsms: &Hsms,
         found: &Found,
         later: &[Found],
+        tests: usize,
         worker: &Worker,
         stop: &OnceLock<FindingKind>,
     ) -> Checked {
@@ -254,6 +259,7 @@ impl CheckArguments {
             reports: String::new(),
             update: None,
             ran_update_on_lasting_cluster: false,
+            shares_lasting_update: false,
         };
 
         if let Some((verdict, finding)) = &found.verdict {
@@ -275,6 +281,7 @@ impl CheckArguments {
                 Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
             }
             checked.reports = reports;
+            checked.shares_lasting_update = self.update && hsms.is_lasting() && tests > 1;
             checked.case.time = start.elapsed();
         }
 
@@ -484,6 +491,9 @@ impl Checked {
         }
         if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
+        }
+        if self.shares_lasting_update && self.case.invites_another_update() {
+            self.case.findings.push(FindingKind::UpdateAlone.into());
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());

@@ -138,6 +138,11 @@ pub(super) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         }
     });
 
+    for finding in &mut findings {
+        if verdict == Verdict::Updated && finding.kind == FindingKind::NowSucceeds {
+            finding.kind = FindingKind::SavedSuccess;
+        }
+    }
     if needs_accept_failures {
         findings.push(FindingKind::NewlyFails.into());
     }
