@@ -10,6 +10,7 @@ use hsmd::storage::directory::is_cluster_directory;
 use super::error::HsmdError;
 use super::members::for_each_member;
 use super::print;
+use super::taken_address::warn_if_stopped_but_taken;
 use crate::console::report;
 use crate::plural::counted;
 
@@ -36,6 +37,7 @@ pub(super) fn run(dir: &Path, out: &Path, key_file: Option<&Path>) -> Result<(),
         return back_up_cluster(dir, out, key_file);
     }
 
+    warn_if_stopped_but_taken(&[dir.to_owned()]);
     let backup = Backup::of(dir)?;
     write(&backup, out, key_file)?;
     backup.verify().map_err(|defect| HsmdError::DefectiveBackup(out.to_owned(), defect))
@@ -45,8 +47,12 @@ pub(super) fn run(dir: &Path, out: &Path, key_file: Option<&Path>) -> Result<(),
 /// the file is written.
 fn back_up_cluster(dir: &Path, out: &Path, key_file: Option<&Path>) -> Result<(), HsmdError> {
     let mut candidates = Vec::new();
-    let reading =
-        for_each_member(dir, |member| Candidate::read(&member.directory).map(|it| candidates.push(it)));
+    let mut members = Vec::new();
+    let reading = for_each_member(dir, |member| {
+        members.push(member.directory.clone());
+        Candidate::read(&member.directory).map(|it| candidates.push(it))
+    });
+    warn_if_stopped_but_taken(&members);
     let mut errors = Vec::from_iter(reading.err());
 
     candidates.sort_by_key(Candidate::drawbacks);

@@ -13,6 +13,7 @@ use hsmd::storage::directory::{DirectoryError, STORE};
 use super::error::HsmdError;
 use super::print;
 use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
+use super::taken_address::warn_if_stopped_but_taken;
 use crate::common::{belongs_to_unit, start_command, stop_command};
 
 pub(super) const DETAILS: &str = "\
@@ -29,6 +30,8 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 
     // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
     let daemons = in_parallel(&hsms, |hsm| find_daemon(hsm));
+    warn_if_stopped_but_taken(&members);
+
     let mut errors = Vec::new();
     let mut awaited = Vec::new();
     for (hsm, daemon) in hsms.iter().zip(daemons) {

@@ -1,16 +1,18 @@
-//! Waits briefly for addresses that are taken.
+//! Waits briefly for addresses that are taken, and warns of a stopped HSM whose address is taken.
 //!
 //! The daemons of a deleted cluster keep their addresses until they [notice the deletion](super::store_watch). A script
 //! may create and start the next cluster sooner than that.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
 use tokio::net::TcpSocket;
+
+use crate::console::report;
 
 /// The advice for an address that stays taken.
 pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";
@@ -33,10 +35,28 @@ pub(super) fn wait_for_addresses_of(dir: &Path) {
 
 /// Returns whether a program listens at the address of any HSM of a directory.
 pub(super) fn has_taken_address(dir: &Path) -> bool {
-    present_hsm_directories(dir)
-        .iter()
-        .flat_map(|hsm| read_settings(hsm))
-        .any(|settings| !is_free(settings.listen))
+    present_hsm_directories(dir).iter().any(|hsm| is_address_taken(hsm))
+}
+
+/// Prints one warning that names each of these HSMs that looks stopped, although a program listens at its address.
+///
+/// That program may be the HSM itself, if a tool such as `rsync --delete` has replaced the HSM's store and removed its
+/// control socket. No command of `hsmd` reaches such a process, which may have the last copy of some keys.
+pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
+    let doubtful = hsms.iter().filter(|hsm| matches!(is_served(hsm), Ok(false)) && is_address_taken(hsm));
+    let names: Vec<_> = doubtful.map(|hsm| hsm.to_string_lossy()).collect();
+    if !names.is_empty() {
+        report(&format!(
+            "hsmd: warning: {}: stopped, but the address is in use, perhaps by another cluster. If an HSM's files were \
+             replaced while it ran, its process may still have users and keys that this command cannot reach; before you \
+             end that process, see \"Deleted and replaced stores\" in the manual's hsmd.md",
+            names.join(", ")
+        ));
+    }
+}
+
+fn is_address_taken(hsm: &Path) -> bool {
+    read_settings(hsm).is_ok_and(|settings| !is_free(settings.listen))
 }
 
 /// Calls `create`. If that fails because an address is taken, and the address becomes free before the timeout, calls it

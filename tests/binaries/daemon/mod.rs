@@ -9,6 +9,7 @@ mod data_directory;
 mod deleted;
 mod log;
 mod long_lived;
+mod lost_socket;
 pub(crate) mod metrics;
 mod new_directory;
 mod newest_backup;

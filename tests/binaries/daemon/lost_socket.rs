@@ -1,0 +1,83 @@
+//! After `rsync --delete`, a running HSM has neither its store nor its control socket. It looks stopped, but its process
+//! may have the last copy of some keys.
+
+use std::fs;
+
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::process::{Process, inspectable_hsmd, utf8};
+
+use super::clone::beside;
+use super::start::start;
+use crate::hints::followed_hints::between;
+
+const WARNING: &str = "stopped, but the address is in use";
+
+/// Does to one HSM what `rsync -a --delete snapshot/ cluster/` does.
+fn put_snapshot_back(cluster: &Cluster, hsm: &str) {
+    let script =
+        format!("cp -a snapshot/{hsm} new; mv new/* cluster/{hsm}; rm -r new cluster/{hsm}/control.sock");
+    beside(cluster, &script).with_code(0);
+}
+
+#[test]
+fn stop_and_backup_warn_once_of_the_hsms_that_they_cannot_reach() {
+    let cluster = Cluster::activated(3);
+    beside(&cluster, "cp -a cluster snapshot").with_code(0);
+    start(&cluster);
+    put_snapshot_back(&cluster, "hsm0");
+    put_snapshot_back(&cluster, "hsm2");
+
+    for (command, named) in [
+        ("hsmd backup cluster all", "cluster/hsm0, cluster/hsm2"),
+        ("hsmd backup cluster/hsm2 one", "cluster/hsm2"),
+        ("hsmd stop cluster/hsm0", "cluster/hsm0"),
+        ("hsmd stop cluster", "cluster/hsm0, cluster/hsm2"),
+    ] {
+        let ended = beside(&cluster, command).with_code(0);
+
+        assert!(ended.stderr.starts_with(&format!("hsmd: warning: {named}: {WARNING}")), "{}", ended.stderr);
+        assert_eq!(ended.stderr.matches("warning").count(), 1, "{}", ended.stderr);
+        assert!(!ended.stdout.contains("warning"), "{}", ended.stdout);
+    }
+}
+
+#[test]
+fn hsms_that_run_or_have_just_stopped_get_no_warning() {
+    let cluster = Cluster::activated(2);
+    let _daemon = cluster.run();
+    let script = "hsmd backup cluster a; hsmd stop cluster; hsmd stop cluster; hsmd backup cluster b
+        hsmd start cluster; hsmd stop cluster/hsm0; hsmd backup cluster c; hsmd stop cluster";
+    assert_eq!(beside(&cluster, script).with_code(0).stderr, "");
+}
+
+#[test]
+fn the_steps_that_the_warning_names_rescue_a_later_user_and_key() {
+    let cluster = Cluster::activated(1);
+    beside(&cluster, "cp -a cluster snapshot").with_code(0);
+    let Some(mut command) = inspectable_hsmd(&["run", utf8(&cluster.path(""))]) else { return };
+    let daemon = Process::start(&mut command);
+    daemon.wait_until_ready();
+    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n")).with_code(0);
+    let as_dave = "key_mgmt_util cluster singlecmd loginHSM -u CU -s dave -p davepass1";
+    beside(&cluster, &format!("{as_dave} genSymKey -t 31 -s 32 -l later")).with_code(0);
+    put_snapshot_back(&cluster, "hsm0");
+
+    let warning = beside(&cluster, "hsmd stop cluster").with_code(0).stderr;
+    let manual = fs::read_to_string("docs/hsms/hsmd.md").unwrap();
+    let steps = between(&manual, &format!("## {}\n", between(&warning, "\"", "\"")), "\n## ");
+    let (before_kill, _) = steps.split_once("`kill").unwrap();
+    let follow = |start: &str, number: &str| {
+        let command = format!("{start}{}", between(before_kill, &format!("`{start}"), "`"));
+        let command = command.replace("DIR", "cluster").replace("PID", &daemon.id().to_string());
+        beside(&cluster, &command.replace("NUMBER", number)).with_code(0).stdout
+    };
+    follow("cp -a DIR", "");
+    let listing = follow("ls -l", "");
+    let (entry, _) = listing.split_once(" -> ").unwrap();
+    follow("cp /proc", entry.rsplit(' ').next().unwrap());
+    follow("hsmd backup rescue", "");
+    daemon.kill();
+
+    beside(&cluster, "mv cluster old; hsmd restore cluster FILE; hsmd start cluster").with_code(0);
+    beside(&cluster, &format!("{as_dave} getKeyInfo -k 6")).with_code(0);
+}
