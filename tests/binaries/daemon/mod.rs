@@ -7,6 +7,7 @@ pub(crate) mod certificates;
 mod clone;
 mod data_directory;
 mod deleted;
+mod everyday_tasks;
 mod log;
 mod long_lived;
 mod lost_socket;

@@ -1,0 +1,40 @@
+//! The README's table of tasks for a lasting cluster works row by row.
+
+use std::fs;
+
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::needs;
+
+use super::clone::beside;
+use crate::hints::followed_hints::between;
+
+/// The script has a network of its own, because the table uses the default addresses.
+#[test]
+fn the_commands_of_the_table_work_in_their_order() {
+    needs!("ip", "unshare");
+    let readme = fs::read_to_string("README.md").unwrap();
+    let table = between(&readme, "| Task | Commands |", "\n\n");
+    let commands = table.split('`').skip(1).step_by(2).filter_map(|span| match span.split(' ').next()? {
+        "hsmd" | "mv" => Some(format!("{span}\n")),
+        "cloudhsm_mgmt_util" => Some(format!("{span} -c 'loginHSM CO admin {CO_PASSWORD}' -c compareHSM\n")),
+        "key_mgmt_util" => Some(format!("{span} << END\n")),
+        "loginHSM" => Some(format!("{span}\nalicepw1\ngenSymKey -t 31 -s 32 -l a\nEND\n")),
+        _ => None,
+    });
+    let script = format!(
+        "PATH=$PATH:/usr/sbin; ip link set lo up; hsmd cluster init DIR --nodes 2; hsmd start DIR
+         cloudhsm_mgmt_util DIR --yes -c 'loginHSM PRECO admin password' \
+             -c 'changePswd PRECO admin {CO_PASSWORD}' -c 'createUser CU alice alicepw1'
+         {}
+         for cluster in DIR COPY CLONE; do hsmd status $cluster; hsmd stop $cluster; done",
+        commands.collect::<String>()
+    );
+    let home = Cluster::new(1);
+    fs::write(home.path("../script"), script).unwrap();
+
+    let ended = beside(&home, "unshare --map-root-user --net sh -e script").with_code(0);
+
+    for result in ["FILE: backup of hsm-", "are the same on servers 0-3", "Symmetric Key Created"] {
+        assert!(ended.stdout.contains(result), "{result}: {}", ended.stdout);
+    }
+}
