@@ -172,8 +172,7 @@ impl CheckArguments {
 
         hsms.note_accepted_directives();
 
-        let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
-        let jobs = if self.hsms.is_configured() { 1 } else { jobs };
+        let jobs = self.job_count();
         let count = found.len();
         let tests = found.iter().filter(|file| file.verdict.is_none()).count();
         let stop = Arc::new(OnceLock::new());
@@ -228,6 +227,12 @@ impl CheckArguments {
             }
         }
         Ok(found)
+    }
+
+    /// Returns how many files run at once. Files that share the HSMs of `--config` run one by one.
+    fn job_count(&self) -> usize {
+        let jobs = self.jobs.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
+        if self.hsms.is_configured() { 1 } else { jobs }
     }
 
     /// Returns whether the JUnit report goes to standard output. All else must then go to standard error, or nothing
