@@ -41,15 +41,15 @@ pub(super) fn has_taken_address(dir: &Path) -> bool {
 /// Prints one warning that names each of these HSMs that looks stopped, although a program listens at its address.
 ///
 /// That program may be the HSM itself, if a tool such as `rsync --delete` has replaced the HSM's store and removed its
-/// control socket. No command of `hsmd` reaches such a process, which may have the last copy of some keys.
+/// control socket. That process may have the last copy of some keys.
 pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
     let doubtful = hsms.iter().filter(|hsm| matches!(is_served(hsm), Ok(false)) && is_address_taken(hsm));
     let names: Vec<_> = doubtful.map(|hsm| hsm.to_string_lossy()).collect();
     if !names.is_empty() {
         report(&format!(
             "hsmd: warning: {}: stopped, but the address is in use, perhaps by another cluster. If an HSM's files were \
-             replaced while it ran, its process may still have users and keys that this command cannot reach; before you \
-             end that process, see \"Deleted and replaced stores\" in the manual's hsmd.md",
+             replaced while it ran, its latest users and keys may exist only in its process; to rescue them while \
+             that process runs, see \"Deleted and replaced stores\" in the manual's hsmd.md",
             names.join(", ")
         ));
     }

@@ -68,10 +68,10 @@ fn the_steps_that_the_warning_names_rescue_a_later_user_and_key() {
     let (before_kill, _) = steps.split_once("`kill").unwrap();
     let follow = |start: &str, number: &str| {
         let command = format!("{start}{}", between(before_kill, &format!("`{start}"), "`"));
-        let command = command.replace("DIR", "cluster").replace("PID", &daemon.id().to_string());
+        let command = command.replace("SNAPSHOT", "snapshot").replace("PID", &daemon.id().to_string());
         beside(&cluster, &command.replace("NUMBER", number)).with_code(0).stdout
     };
-    follow("cp -a DIR", "");
+    follow("cp -a", "");
     let listing = follow("ls -l", "");
     let (entry, _) = listing.split_once(" -> ").unwrap();
     follow("cp /proc", entry.rsplit(' ').next().unwrap());
