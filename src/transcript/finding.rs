@@ -217,7 +217,7 @@ pub(crate) enum FindingKind {
     NowSucceeds,
     /// `NowSucceeds` in a file that has been updated.
     #[error(
-        "warning: the file showed a failure here, and the command now succeeds; the file now expects that"
+        "warning: the file showed a failure here, and the command now succeeds; the file now expects the success"
     )]
     SavedSuccess,
     #[error(
@@ -244,8 +244,8 @@ pub(crate) enum FindingKind {
     NeedsUser,
     #[error(
         "hint: this line has another cluster's address, which a page may show; to keep it, move the session into a \
-         fenced block (```) of a .md file, below a line <!-- #! cluster N -->, without which a check of its directory \
-         skips that file"
+         fenced block (```) of a .md file, below a line <!-- #! cluster N -->; a check of a directory skips pages \
+         that state no cluster"
     )]
     OtherAddress,
     #[error("hint: the output goes on below the last line that is shown; end the excerpt with a line `...`")]

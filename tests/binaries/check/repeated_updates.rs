@@ -19,7 +19,7 @@ fn nobody_is_told_to_remove_a_failure_that_the_update_has_removed() {
     for path in [transcript.place(), page.0.path().join("page.md")] {
         let log = check(&["--update", utf8(&path)]).with_code(0).stderr;
 
-        assert_has(&log, "the command now succeeds; the file now expects that");
+        assert_has(&log, "the command now succeeds; the file now expects the success");
         assert!(!log.contains("remove"), "{log}");
         assert!(!fs::read_to_string(&path).unwrap().contains("failed"));
         check(&["--strict", utf8(&path)]).with_code(0);
