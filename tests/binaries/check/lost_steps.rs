@@ -143,7 +143,7 @@ fn a_failure_names_what_the_page_lacks_once() {
                 "aws-cloudhsm>getKeyInfo 7",
                 "aws-cloudhsm>getKeyInfo 8",
             ],
-            "#! next key",
+            "#! next key HANDLE",
         ),
         (&["aws-cloudhsm>user list"], "whose prompt has a blank: `aws-cloudhsm >`"),
         (&["aws-cloudhsm>listUsers\nWrong."], "--update rewrites 1 file"),
