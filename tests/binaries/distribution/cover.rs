@@ -40,6 +40,9 @@ fn a_cover_keeps_the_needed_directories_and_protects_the_installation() {
     }
     assert_eq!(fs::read_to_string(substitute.join("cloudhsm/name")).unwrap(), "test\n");
 
+    let script = cover.script_keeping(&kept, None).unwrap();
+    in_namespace(&format!(r#"cd {}; {script}; ln name "$PWD/link""#, quoted(&kept[0]))).with_code(0);
+
     let failing = cover.script_keeping(&kept, Some(&path("missing"))).unwrap();
     assert_eq!(in_namespace(&format!("{failing}; echo unprotected")).stdout, "");
 }

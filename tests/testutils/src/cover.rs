@@ -72,7 +72,9 @@ impl Cover<'_> {
             }
         }
         steps.dedup();
-        Ok(format!("({}) || exit", steps.join(" && ")))
+        // The shell enters its working directory again. Otherwise a relative and an absolute path would reach that
+        // directory through different mounts, between which no file can be linked or renamed.
+        Ok(format!(r#"({}) && cd "$PWD" || exit"#, steps.join(" && ")))
     }
 
     /// Fails if keeping `kept`, a path in the directory, would show any of the machine's files at a private path.
