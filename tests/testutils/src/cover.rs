@@ -68,7 +68,9 @@ impl Cover<'_> {
                 };
                 self.refuse_overlap(hidden)?;
                 let [from, to] = [&original, path].map(quoted);
-                steps.push(format!("mkdir -p {to} && mount --no-canonicalize --rbind {from} {to}"));
+                // The mount point may be a symbolic link. With `--no-canonicalize`, util-linux 2.41 does not follow a
+                // link that is the last part of a path, so the path ends in `/.`.
+                steps.push(format!("mkdir -p {to} && mount --no-canonicalize --rbind {from} {to}/."));
             }
         }
         steps.dedup();
