@@ -108,6 +108,13 @@ pub(crate) fn capture_reports<T>(work: impl FnOnce() -> T) -> (T, String) {
     (result, CAPTURED.replace(outer_capture).unwrap_or_default())
 }
 
+/// Runs `work`, whose reports are printed even if a caller [captures](capture_reports) the reports of this thread.
+pub(crate) fn without_capture(work: impl FnOnce()) {
+    let outer_capture = CAPTURED.take();
+    work();
+    CAPTURED.set(outer_capture);
+}
+
 /// Prints a hint or a warning to standard error, where a script may be watching for a password prompt.
 pub(super) fn report_advice(line: &str) {
     report(&split_triggers_for_stderr(line, &[PASSWORD_PROMPT]));

@@ -36,7 +36,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 pub use complete::{Candidate, Complete, Completion};
-pub(crate) use diagnostics::{capture_reports, with_secret_for_password, without_log};
+pub(crate) use diagnostics::{capture_reports, with_secret_for_password, without_capture, without_log};
 pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
@@ -50,11 +50,12 @@ pub(crate) use script::{
     CarryOver, MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source, has_reported_unusable_file,
 };
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
+pub(crate) use signals::{are_signals_left_to_terminal, before_exit_by_signal};
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage};
 pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
-pub(crate) use terminal::{Safeguards, is_job_of_a_shell, make_safe_for_expect};
+pub(crate) use terminal::{Safeguards, are_hints_off, is_job_of_a_shell, make_safe_for_expect};
 pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;

@@ -1,9 +1,11 @@
 //! Signal handling for scripts. The running command finishes and prints its results, and then the program terminates
 //! with the signal's default action.
+//!
+//! This module also has the one way in which any signal thread ends the program, [`exit_by_signal`].
 
 use std::io::PipeReader;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 use std::{io, process, thread};
 
@@ -37,6 +39,15 @@ const DEBOUNCE: Duration = Duration::from_millis(500);
 /// The time that the running command has to finish. It may be blocked, for example if nobody reads its output.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
+/// The time that the [`LAST_STEPS`] have together. A step may be blocked, for example if nobody reads its message.
+const LAST_STEPS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What must be done before a signal ends the program, which then runs no destructors.
+static LAST_STEPS: Mutex<Vec<Box<dyn FnOnce() + Send>>> = Mutex::new(Vec::new());
+
+/// Set for good once a terminal handles the signals.
+static HAS_TERMINAL: AtomicBool = AtomicBool::new(false);
+
 impl SignalWatch {
     /// Starts the signal thread. Ignored signals stay ignored: a shell starts background jobs with SIGINT ignored, so
     /// that Ctrl-C affects only the foreground job.
@@ -52,6 +63,9 @@ impl SignalWatch {
             for signal in signals.forever() {
                 if signal == SIGCONT {
                     no_echo::hide_after_continuing();
+                    continue;
+                }
+                if are_signals_left_to_terminal() {
                     continue;
                 }
 
@@ -107,15 +121,48 @@ pub(super) fn has_input() -> bool {
     poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
 }
 
+/// Makes the signal threads that were started earlier ignore all later signals. Call this when the signal thread of a
+/// terminal runs. The earlier threads would end the program at Ctrl-C, which at a terminal only interrupts a command.
+pub(super) fn leave_signals_to_terminal() {
+    HAS_TERMINAL.store(true, Ordering::SeqCst);
+}
+
+/// Returns whether a signal thread other than the terminal's must ignore the signal that it has just received.
+pub(crate) fn are_signals_left_to_terminal() -> bool {
+    HAS_TERMINAL.load(Ordering::SeqCst)
+}
+
+/// Makes [`exit_by_signal`] call `step` before it ends the program. Steps run in the order in which they were added.
+pub(crate) fn before_exit_by_signal(step: impl FnOnce() + Send + 'static) {
+    LAST_STEPS.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(step));
+}
+
 /// Terminates the program with the signal's default action. The kernel exempts the first process of a container (PID 1)
 /// from that action, so that process exits with 128 plus the signal's number instead.
 pub fn exit_by_signal(signal: i32) {
     no_echo::restore();
+    run_last_steps();
     if process::id() == 1 {
         low_level::exit(signal.saturating_add(128));
     }
     // This fails only for an invalid signal number.
     let _ = emulate_default_handler(signal);
+}
+
+/// Runs the [`LAST_STEPS`] on another thread, so that a blocked step cannot keep the program from ending.
+fn run_last_steps() {
+    let (done, finished) = mpsc::channel();
+    let run = move || {
+        // The lock is held while the steps run. If two threads exit at once, the second thus waits for the steps, too.
+        let mut steps = LAST_STEPS.lock().unwrap_or_else(PoisonError::into_inner);
+        for step in steps.drain(..) {
+            step();
+        }
+        done.send(())
+    };
+    if thread::Builder::new().spawn(run).is_ok() {
+        let _ = finished.recv_timeout(LAST_STEPS_TIMEOUT);
+    }
 }
 
 /// Returns the subset of `signals` that this process does not ignore.

@@ -158,6 +158,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         script_directory: console::ScriptDirectory::default(),
         carry_over: console::CarryOver::default(),
         completion: CompletionData::default(),
+        handover: None,
     };
 
     let mut mode = arguments.mode;
@@ -167,7 +168,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         }
         _ => None,
     };
-    program.run(testbed, begin)
+    Ok(program.run(testbed, begin))
 }
 
 /// Opens the console. Only an interactive session at a terminal prints its prompts to standard output. A piped session

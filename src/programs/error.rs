@@ -47,6 +47,8 @@ pub(super) enum ProgramError {
     #[error("{variable}: {} is not A or B", .value.display())]
     UnknownBuild { variable: &'static str, value: OsString },
     #[error(transparent)]
+    Prompt(#[from] PromptError),
+    #[error(transparent)]
     UnknownCommand(#[from] LookupError),
 
     #[error("{}", describe_config_error(.0))]
@@ -93,6 +95,30 @@ pub(super) enum ProgramError {
     /// the path.
     #[error(transparent)]
     System(#[from] io::Error),
+}
+
+/// A wrong use of `--prompt`, which is found before anything runs.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum PromptError {
+    #[error("--prompt needs a terminal for standard input and output")]
+    NoTerminal,
+    #[error("--prompt needs -c or -f; without them, the console shows its prompt anyway")]
+    NoScript,
+    #[error("--prompt cannot be used with -f -, because the prompt reads standard input itself")]
+    StandardInput,
+    #[error("--prompt cannot be used with --output json")]
+    Json,
+    #[error(
+        "--prompt plays the file a second time, which would repeat its changes on the cluster of --config; for a \
+         prompt on that cluster, run: cloudhsm_mgmt_util {0}"
+    )]
+    ConfiguredCluster(String),
+    #[error("--prompt takes one regular file; to choose a line, write --prompt=LINE FILE")]
+    NotOneFile,
+    #[error("--prompt={line}: {name} has no command at or above that line")]
+    AboveFirstCommand { name: String, line: usize },
+    #[error("--prompt={line}: {name} ends at line {last}")]
+    BeyondFile { name: String, line: usize, last: usize },
 }
 
 /// Returns a program's exit code. If `result` is an error, this prints the error, and the code is `error_code`.

@@ -11,6 +11,7 @@ pub mod configure;
 pub mod configure_component;
 mod error;
 mod exec_config;
+mod handover;
 mod help;
 #[cfg(feature = "service")]
 mod hsmd;
@@ -18,6 +19,7 @@ pub mod key_mgmt_util;
 #[cfg(feature = "service")]
 pub mod multicall;
 mod options;
+mod session_setup;
 mod sessions;
 mod usage;
 

@@ -35,7 +35,7 @@ pub(super) struct DevArguments {
     preparation: Preparation,
 }
 
-#[derive(Args)]
+#[derive(Args, Clone, Copy, Default)]
 #[group(skip)]
 pub(super) struct TerminalArguments {
     /// When a terminal has line editing, completion and paging [default: $CLOUDHSM_TERMINAL, or auto]

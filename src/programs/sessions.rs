@@ -8,25 +8,20 @@
 //! The variants `Console`, `Keys` and `Cli` stand for the three tools, in the order above. The trait [`Console`], in
 //! contrast, is the input and output of any tool.
 
-use std::env;
-use std::io::{self, IsTerminal};
+use std::mem;
 use std::path::Path;
-use std::time::Duration;
 
-use client::cluster::authenticated_users;
 use client::interrupt::Interrupt;
-use hsmd::faults::CLUSTER_VARIABLE;
-use tokio::runtime::Builder;
 
-use super::cloudhsm_mgmt_util::startup_failure;
 use super::error::ProgramError;
-use crate::cmu::AfterFailedSelection;
+use super::handover::Handover;
+use super::session_setup::SessionSetup;
 use crate::command::CompletionData;
-use crate::command_log::CommandLog;
-use crate::common::ACTIVATED_BY_SETUP;
 use crate::console::{self, CarryOver, Console, ScriptDirectory, Verbosity};
 use crate::shell::{Tool, code};
-use crate::testbed::{Driver, Ending, PinUse, Piped, SessionArguments, SessionOptions, Testbed, ToolSession};
+use crate::testbed::{
+    Driver, Ending, Piped, ScriptEnd, SessionArguments, SessionOptions, Testbed, ToolSession,
+};
 
 /// A tool that has read its command line and opened its console.
 pub(super) struct Program<'a> {
@@ -47,16 +42,13 @@ pub(super) struct Program<'a> {
     pub(super) carry_over: CarryOver,
     /// The data with which Tab completes the commands of `cloudhsm_mgmt_util`.
     pub(super) completion: CompletionData,
+    /// Set if a person continues the script's last session, as `--prompt` asks.
+    pub(super) handover: Option<Handover>,
 }
 
-/// The exit code of `key_mgmt_util` if its session does not start.
-pub(super) const NOT_STARTED: u8 = 255;
-
-/// How long Tab completion waits for the servers.
-const COMPLETION_TIMEOUT: Duration = Duration::from_secs(1);
-
 impl Program<'_> {
-    /// Runs all sessions, stops the testbed, and returns the exit code.
+    /// Runs all sessions, stops the testbed, and returns the exit code. An error is reported here, and gives the code
+    /// for wrong usage.
     ///
     /// `on_started` is called with each session that has started. It may run a single command, as for
     /// `key_mgmt_util singlecmd`, and then returns that command's exit code. If it returns `None`, the session reads
@@ -65,131 +57,66 @@ impl Program<'_> {
         self,
         mut testbed: Testbed,
         mut on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
-    ) -> Result<u8, ProgramError> {
-        let Self {
-            tool: own_tool,
-            mut console,
-            interrupt,
-            driver,
-            verbosity,
-            arguments,
-            config,
-            script_directory,
-            carry_over,
-            completion,
-        } = self;
-
-        testbed.environment.arguments = arguments;
-        testbed.environment.interrupt = interrupt.clone();
-        testbed.environment.directory = script_directory;
+    ) -> u8 {
+        let Self { tool: own_tool, mut console, driver, verbosity, config, carry_over, completion, .. } =
+            self;
+        let setup = SessionSetup { own_tool, driver, verbosity, config, carry_over, completion };
+        testbed.environment.arguments = self.arguments;
+        testbed.environment.interrupt = self.interrupt.clone();
+        testbed.environment.directory = self.script_directory;
+        let mut end_report = EndReport::new(own_tool);
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
-        // `site` is the cluster that a directive has chosen for that session, if any: the original or its clone.
         let piped = Piped::attach(console.as_mut(), own_tool, testbed, driver);
-        let code = piped.run_sessions(
-            console.as_mut(),
-            SessionOptions::default(),
-            |console, testbed, (tool, site), options| {
-                let mut session = testbed.open((tool, site), console, options)?;
-                prepare(&mut session, testbed, driver, verbosity, config, &completion)?;
-                carry_over.begin_session(testbed.arguments().unattended_options());
-                if let ToolSession::Console(session) = &mut session {
-                    session.carry_over = carry_over.clone();
+        let defaults = SessionOptions::default();
+        let result = piped.run_sessions(console.as_mut(), defaults, |console, testbed, target, options| {
+            let (tool, _) = target;
+            setup.start(testbed, target, console, options, |mut session| {
+                if let Some(code) = on_started(&mut session) {
+                    return Ok(Ending::Last(code));
                 }
+                let Some(handover) = &self.handover else {
+                    return Ok(piped.run_commands(session.shell(), tool, options));
+                };
 
-                if !testbed.start_up(&mut session, options, PinUse::Ignored) {
-                    return Ok(Ending::Last(report_failed_start(&session, own_tool, config)));
-                }
-                Ok(match on_started(&mut session) {
-                    Some(code) => Ending::Last(code),
-                    None => piped.run_commands(session.shell(), tool, options),
-                })
-            },
-        );
+                let result = match piped.run_script(session.shell(), tool, options) {
+                    ScriptEnd::Closed(ending) => return Ok(ending),
+                    ScriptEnd::Open(result) => result.map_err(ProgramError::from),
+                };
+                end_report.print(&result);
+                handover.run(session, target, piped.testbed(), config, &mut on_started);
+                result.map(Ending::Last)
+            })
+        });
 
         // If other programs use this program's test cluster, `stop` waits for them, until an interrupt.
-        piped.stop(|| interrupt.is_raised());
+        piped.stop(|| self.interrupt.is_raised());
         if let Some(signal) = console.ended_by() {
             console::exit_by_signal(signal);
         }
-        code
+        end_report.print(&result);
+        result.unwrap_or(code::WRONG)
     }
 }
 
-/// Gives a session what only a program has: the command log, completion, quiet or JSON output, the policy for a
-/// failed `server` command, and whether `hsmd exec` has activated its cluster.
-fn prepare(
-    session: &mut ToolSession<'_>,
-    testbed: &Testbed,
-    driver: Driver,
-    verbosity: Verbosity,
-    config: Option<&Path>,
-    completion: &CompletionData,
-) -> Result<(), ProgramError> {
-    let log = |tool: Tool| CommandLog::open(tool.name(), config);
-    match session {
-        ToolSession::Console(session) => {
-            session.log = log(Tool::Console)?;
-            session.verbosity = verbosity;
-            session.is_activated_by_exec = is_activated_by_exec(testbed);
-            session.selection.policy = after_failed_selection(session.console, testbed);
+/// Says on standard error how the scripts have ended. That is said once: above the prompt if one follows, and otherwise
+/// when the program ends.
+struct EndReport {
+    program: &'static str,
+    is_printed: bool,
+}
 
-            // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
-            // address and certificates.
-            let dials: Vec<_> =
-                session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
-            completion.fetch_users_with(move || {
-                let Ok(runtime) = Builder::new_current_thread().enable_all().build() else {
-                    return Vec::new();
-                };
-                console::without_log(|| runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
-            });
-            session.complete_for(completion.clone());
+impl EndReport {
+    fn new(own_tool: Tool) -> Self {
+        Self { program: own_tool.name(), is_printed: false }
+    }
 
-            // A command's JSON line includes the servers' replies.
-            if driver == Driver::JsonScript {
-                session.tally.keep_replies();
-            }
+    fn print(&mut self, result: &Result<u8, ProgramError>) {
+        if mem::replace(&mut self.is_printed, true) {
+            return;
         }
-        ToolSession::Keys(session) => {
-            session.log = log(Tool::Keys)?;
-            session.verbosity = verbosity;
+        if let Err(error) = result {
+            console::report(&format!("{}: {error}", self.program));
         }
-        ToolSession::Cli(session) => session.is_activated_by_exec = is_activated_by_exec(testbed),
     }
-    Ok(())
-}
-
-/// Returns whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
-fn is_activated_by_exec(testbed: &Testbed) -> bool {
-    let Some(directory) = env::var_os(CLUSTER_VARIABLE) else { return false };
-    testbed.is_temporary() && Path::new(&directory).join(ACTIVATED_BY_SETUP).exists()
-}
-
-/// Decides what happens to a change after a failed `server` command.
-///
-/// Only piped input goes on after a failure unnoticed and by default. A person sees the failure, and the author of a
-/// script who passes `--on-error` has chosen what follows it.
-fn after_failed_selection(console: &dyn Console, testbed: &Testbed) -> AfterFailedSelection {
-    let is_piped = console.reads_standard_input() && !io::stdin().is_terminal();
-    if !is_piped || testbed.arguments().on_error.is_some() {
-        return AfterFailedSelection::Change;
-    }
-    if testbed.is_lasting() { AfterFailedSelection::Refuse } else { AfterFailedSelection::Warn }
-}
-
-/// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.
-/// `key_mgmt_util` has printed its reason already.
-///
-/// Only the program `key_mgmt_util` exits with [`NOT_STARTED`], not another program whose script has switched to that
-/// tool.
-fn report_failed_start(session: &ToolSession<'_>, own_tool: Tool, config: Option<&Path>) -> u8 {
-    match session {
-        ToolSession::Console(session) => {
-            console::warn(Tool::Console.name(), &startup_failure::explain(&session.cluster, config));
-        }
-        ToolSession::Keys(_) if own_tool == Tool::Keys => return NOT_STARTED,
-        ToolSession::Keys(_) | ToolSession::Cli(_) => {}
-    }
-    code::UNREACHED
 }

@@ -103,6 +103,18 @@ pub fn run_observed(
     on_error: OnError,
     mut observe: impl FnMut(Event),
 ) -> SessionStatus {
+    let status = run_commands(shell, on_error, |result| observe(Event::Ran(result)));
+    observe(Event::Ending);
+    shell.say_goodbye();
+    status.with_state_of(shell.console())
+}
+
+/// Runs commands as [`run_observed`] does, but leaves the session open. Returns the status of the worst command.
+pub(crate) fn run_commands(
+    shell: &mut (impl Shell + ?Sized),
+    on_error: OnError,
+    mut on_result: impl FnMut(CommandResult),
+) -> SessionStatus {
     if shell.console().reads_standard_input() {
         // If standard input is a pipe, a command that read `/dev/stdin` as a file would consume the next commands.
         files::reserve_for_script("/dev/stdin");
@@ -111,7 +123,7 @@ pub fn run_observed(
     let mut status = SessionStatus::AllDone;
     while let Some(result) = next_result(shell) {
         let outcome = result.outcome;
-        observe(Event::Ran(result));
+        on_result(result);
         // A command that ends the session, such as `quit`, has no status. The session keeps its worst status.
         let Some(command_status) = SessionStatus::after(outcome) else { break };
         status = status.max(command_status);
@@ -119,14 +131,7 @@ pub fn run_observed(
             break;
         }
     }
-
-    observe(Event::Ending);
-    shell.say_goodbye();
-    match shell.console().ended_by() {
-        Some(signal) => SessionStatus::Interrupted(signal),
-        None if shell.console().is_lost() => SessionStatus::ConsoleLost,
-        None => status,
-    }
+    status
 }
 
 /// Shows the prompt, reads a line and runs it. Returns `None` at the end of input.

@@ -1,6 +1,6 @@
 //! The status of a finished session, and the program's exit code.
 
-use crate::console;
+use crate::console::{self, Console};
 use crate::outcome::Outcome;
 
 /// The status of a finished session. Statuses are ordered by severity, and a session has that of its worst command.
@@ -59,6 +59,16 @@ impl SessionStatus {
             // `Without` means that unreachable servers were left out, and `Different` that compared servers differ.
             Outcome::Partial | Outcome::Without | Outcome::Different => Some(Self::Partial),
             Outcome::Quit => None,
+        }
+    }
+
+    /// Returns the status of a whole session whose commands have this status. A signal, or a failure of input or
+    /// output, takes precedence.
+    pub(crate) fn with_state_of(self, console: &dyn Console) -> Self {
+        match console.ended_by() {
+            Some(signal) => Self::Interrupted(signal),
+            None if console.is_lost() => Self::ConsoleLost,
+            None => self,
         }
     }
 

@@ -1,9 +1,10 @@
 //! The three programs that read commands at a prompt, and how to tell which of them a line or a script is meant for.
 
 use std::iter;
+use std::rc::Rc;
 
-use crate::command::{Table, split};
-use crate::console::{IsAnswer, LineRules, Redact};
+use crate::command::{CompletionData, Table, split};
+use crate::console::{IsAnswer, Language, LineRules, Redact};
 use crate::outcome::{CommandError, ErrorKind};
 use crate::{cli, cmu, kmu};
 
@@ -129,6 +130,31 @@ impl Tool {
         let words: Vec<&str> = line.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
         words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
             || matches!(cli::command_name_in(line).as_str(), "key delete" | "user delete")
+    }
+
+    /// Returns the callbacks with which a console hides this tool's passwords, keeps its history, completes its
+    /// commands, and hints at their arguments. Only a session of `cloudhsm_mgmt_util` fills `completion`.
+    pub(crate) fn language(self, completion: &CompletionData) -> Language {
+        let completion = completion.clone();
+        match self {
+            Self::Console => Language {
+                redact: self.redact(),
+                is_answer: self.is_answer(),
+                recall: |line| cmu::COMMANDS.recall(line),
+                is_kept: |line| cmu::COMMANDS.is_public(line),
+                complete: Rc::new(move |line| cmu::COMMANDS.complete(line, &completion)),
+                hint: |line| cmu::COMMANDS.hint(line),
+            },
+            Self::Keys => Language {
+                redact: self.redact(),
+                is_answer: self.is_answer(),
+                recall: |line| kmu::COMMANDS.recall(line),
+                is_kept: |line| kmu::COMMANDS.is_public(line),
+                complete: Rc::new(move |line| kmu::COMMANDS.complete(line, &completion)),
+                hint: |line| kmu::COMMANDS.hint(line),
+            },
+            Self::Cli => cli::language(),
+        }
     }
 
     /// Returns the function that replaces the passwords in this tool's lines with stars.

@@ -57,12 +57,11 @@ pub(crate) use help::{page as directive_help, summary as directive_summary};
 pub(crate) use options::SessionArguments;
 pub use options::SessionOptions;
 pub(crate) use origins::{Origins, Printed};
-pub(crate) use piped::DirectiveError;
-pub(crate) use piped::Ending;
+pub(crate) use piped::{DirectiveError, Ending, ScriptEnd, Target};
 pub use piped::{Driver, Piped};
 pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 pub use session::Site;
-pub(crate) use session::{Environment, PinUse, ToolSession};
+pub(crate) use session::{Environment, PinUse, ToolSession, log_in_by_pin};
 pub use setup::Setup;
 pub(crate) use start::test_directory_of;
 pub use start::{ClusterPlan, Preparation, Storage};
@@ -96,6 +95,8 @@ pub struct Testbed {
     pub(crate) origins: Origins,
     /// The options of the `#! options` directives so far.
     directive_options: Cell<SessionArguments>,
+    /// Set once a person has taken over from the scripts, for which the command line's options were given.
+    is_handed_over: Cell<bool>,
     accounts: RefCell<setup::Accounts>,
     setup_file: Cell<setup::FileState>,
     /// The policy for the files that commands write. On a test cluster and under `hsmd exec`, a key file that the user
@@ -123,6 +124,7 @@ impl Testbed {
             environment: Environment::default(),
             origins: Origins::default(),
             directive_options: Cell::default(),
+            is_handed_over: Cell::default(),
             accounts: RefCell::default(),
             setup_file: Cell::default(),
             protection: start::protection_from_env(),

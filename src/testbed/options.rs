@@ -33,7 +33,7 @@ pub struct SessionOptions {
 pub(crate) struct SessionArguments {
     /// Continue without unreachable servers, unless all are; each command names them
     #[arg(long)]
-    allow_unreachable: bool,
+    pub(crate) allow_unreachable: bool,
 
     /// The time that a server has to connect, and then to respond [default: 5 to connect, 30 to respond]
     #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..), hide_short_help = true)]
@@ -134,6 +134,12 @@ impl SessionArguments {
             (self.on_error == Some(OnError::Continue)).then_some("continuing after a failure"),
         ];
         options.into_iter().flatten().collect()
+    }
+
+    /// Returns these arguments without those that answer prompts, or say what follows a failure. A person decides such
+    /// things at each command.
+    pub(super) fn for_person(self) -> Self {
+        Self { yes: false, on_refusal: None, on_error: None, ..self }
     }
 
     /// Returns the timeout for each phase of a connection.

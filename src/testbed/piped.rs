@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering;
 
 use super::{Directive, SessionOptions, Site, Testbed, TestbedError, directive, help};
 use crate::console::{self, Console, DirectiveSupport, MissingPassword, Safeguards};
-use crate::outcome::Effect;
-use crate::shell::{self, Event, OnError, Operator, SessionStatus, Shell, Tool, code};
+use crate::outcome::{Effect, Outcome};
+use crate::shell::{self, OnError, Operator, SessionStatus, Shell, Tool, code};
 
 /// Runs a program's sessions, and the directives in their input, as `record` and `check` do for a transcript. Despite
 /// the name, the input need not be a pipe.
@@ -31,7 +31,7 @@ pub enum Driver {
 
 /// The state that the loop over the sessions shares with the console's callback for directives.
 struct Listener {
-    testbed: Testbed,
+    testbed: Rc<Testbed>,
     /// The tool of this program.
     own_tool: Tool,
     driver: Driver,
@@ -51,7 +51,7 @@ struct Listener {
 }
 
 /// A tool, and the cluster that its session is for.
-type Target = (Tool, Option<Site>);
+pub(crate) type Target = (Tool, Option<Site>);
 
 /// How a session has ended.
 pub(crate) enum Ending {
@@ -59,6 +59,15 @@ pub(crate) enum Ending {
     Lines(u8),
     /// The session has failed at startup or run a single command, with this exit code.
     Last(u8),
+}
+
+/// How a session has ended if a person's prompt is to follow the script.
+pub(crate) enum ScriptEnd {
+    /// The session is closed, and no prompt follows it.
+    Closed(Ending),
+    /// The script is over, and its session is still open. This is the session's exit code so far, or the error of the
+    /// directive that has ended the script.
+    Open(Result<u8, DirectiveError>),
 }
 
 /// The reason why a session ends before its input does.
@@ -97,6 +106,22 @@ impl Piped {
     /// Takes over the testbed, and starts to listen for directives in the console's input. `own_tool` is the tool of
     /// this program. If the testbed is not a test cluster, directives that need one are ignored with a warning.
     pub fn attach(console: &mut dyn Console, own_tool: Tool, testbed: Testbed, driver: Driver) -> Self {
+        Self::listen(console, own_tool, Rc::new(testbed), driver)
+    }
+
+    /// Works like [`attach`](Self::attach), for a person who takes over a session that is already open.
+    pub(crate) fn take_over(console: &mut dyn Console, (tool, site): Target, testbed: Rc<Testbed>) -> Self {
+        let piped = Self::listen(console, tool, testbed, Driver::Person);
+        piped.0.site.set(site);
+        piped.0.is_used.set(true);
+        piped
+    }
+
+    pub(crate) fn testbed(&self) -> &Rc<Testbed> {
+        &self.0.testbed
+    }
+
+    fn listen(console: &mut dyn Console, own_tool: Tool, testbed: Rc<Testbed>, driver: Driver) -> Self {
         let listener = Rc::new(Listener {
             testbed,
             own_tool,
@@ -198,29 +223,80 @@ impl Piped {
         }
     }
 
-    /// Runs a session's command loop.
+    /// Call this when the session that a person has [taken over](Self::take_over) is closed. Returns whether a typed
+    /// directive has asked for another session, which [`run_sessions`](Self::run_sessions) can then start.
+    pub(crate) fn resume_after_take_over(&self, console: &mut dyn Console) -> bool {
+        self.0.testbed.end_session();
+        let Some(Stop::Next(tool, site)) = self.0.stop.take() else { return false };
+        self.0.site.set(site);
+        console.resume(tool.redact(), tool.is_answer());
+        true
+    }
+
+    /// Runs a session's command loop, and disconnects.
     pub(crate) fn run_commands(&self, shell: &mut dyn Shell, tool: Tool, options: SessionOptions) -> Ending {
+        let (status, _) = self.run_loop(shell, tool, options);
+        self.close(shell, tool, status)
+    }
+
+    /// Works like [`run_commands`](Self::run_commands), but leaves the session open if the script ends in it, whether
+    /// at the end of input or by a failure. A `quit` or a signal still closes the session.
+    pub(crate) fn run_script(&self, shell: &mut dyn Shell, tool: Tool, options: SessionOptions) -> ScriptEnd {
+        let (status, last_outcome) = self.run_loop(shell, tool, options);
+        if last_outcome == Outcome::Quit || shell.console().ended_by().is_some() {
+            return ScriptEnd::Closed(self.close(shell, tool, status));
+        }
+
+        match self.0.stop.take() {
+            Some(next @ Stop::Next(..)) if !self.0.was_cut_short.get() => {
+                self.0.stop.set(Some(next));
+                ScriptEnd::Closed(self.close(shell, tool, status))
+            }
+            Some(Stop::Failed(error)) => ScriptEnd::Open(Err(error)),
+            Some(Stop::Next(..)) | None => ScriptEnd::Open(Ok(self.exit_code(shell.console(), tool, status))),
+        }
+    }
+
+    /// Runs commands until the session ends, but does not disconnect. Returns the status of the worst command, and the
+    /// outcome of the last.
+    fn run_loop(
+        &self,
+        shell: &mut dyn Shell,
+        tool: Tool,
+        options: SessionOptions,
+    ) -> (SessionStatus, Outcome) {
         // The hints of `cloudhsm_mgmt_util` show commands with `-hpswd`, which prompts for the password. A person may
         // copy such a command to `-c` or `-f`, so that program asks at the terminal if the script has no password line.
         let missing =
             if self.0.own_tool == Tool::Console { MissingPassword::IsAsked } else { MissingPassword::Fails };
         shell.console().expect_commands(Rc::new(tool), missing);
-        let status = shell::run_observed(shell, options.on_error, |event| {
-            let uses_session = match event {
-                Event::Ran(result) => {
-                    self.0.was_cut_short.set(options.on_error.stops_after(result.outcome));
-                    result.effects.iter().any(|effect| matches!(effect, Effect::LoggedIn(_)))
-                }
-                Event::Ending => true,
-            };
-            self.0.is_used.update(|was_used| was_used || uses_session);
+
+        let mut last_outcome = Outcome::Done;
+        let status = shell::run_commands(shell, options.on_error, |result| {
+            last_outcome = result.outcome;
+            self.0.was_cut_short.set(options.on_error.stops_after(result.outcome));
+            if result.effects.iter().any(|effect| matches!(effect, Effect::LoggedIn(_))) {
+                self.0.is_used.set(true);
+            }
         });
+        self.0.is_used.set(true);
+        (status, last_outcome)
+    }
+
+    fn close(&self, shell: &mut dyn Shell, tool: Tool, status: SessionStatus) -> Ending {
+        shell.say_goodbye();
+        Ending::Lines(self.exit_code(shell.console(), tool, status))
+    }
+
+    /// Returns the exit code of a session whose commands have this status.
+    fn exit_code(&self, console: &dyn Console, tool: Tool, status: SessionStatus) -> u8 {
+        let status = status.with_state_of(console);
         // The statuses after `Partial` are those of a failed input or output, and of a signal.
         if status > SessionStatus::Partial {
             self.0.was_cut_short.set(true);
         }
         let operator = if self.0.driver == Driver::Person { Operator::Person } else { Operator::Script };
-        Ending::Lines(status.report(tool.name(), operator))
+        status.report(tool.name(), operator)
     }
 
     /// Warns of the faults that never fired and the chosen numbers that were never taken, and then stops the testbed as
@@ -234,7 +310,9 @@ impl Piped {
                     unused.reason()
                 ));
             }
-            listener.testbed.stop(gives_up);
+            if let Some(testbed) = Rc::into_inner(listener.testbed) {
+                testbed.stop(gives_up);
+            }
         }
     }
 }

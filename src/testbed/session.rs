@@ -8,6 +8,8 @@
 //!
 //! A parameter named `console` is the input and output of a session of any tool.
 
+use std::mem;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -171,7 +173,16 @@ impl Testbed {
 
     /// Returns the arguments of the command line, overridden by those of `#! options`.
     pub(crate) fn arguments(&self) -> SessionArguments {
-        self.directive_options.get().or(self.environment.arguments)
+        let given = self.environment.arguments;
+        self.directive_options.get().or(if self.is_handed_over.get() { given.for_person() } else { given })
+    }
+
+    /// Ends what was meant only for the scripts so far, because a person takes over: options such as `--yes`, and the
+    /// directory to which the file names in directives are relative.
+    pub(crate) fn end_scripts(&self) {
+        self.is_handed_over.set(true);
+        self.directive_options.update(SessionArguments::for_person);
+        self.environment.directory.set(PathBuf::new());
     }
 
     /// Runs an `#! options` directive, whose options hold for all later sessions.
@@ -307,7 +318,16 @@ impl Sites {
     }
 }
 
-impl ToolSession<'_> {
+impl<'a> ToolSession<'a> {
+    /// Makes the session use another console from now on, and returns the console that it has used so far.
+    pub(crate) fn replace_console(&mut self, console: &'a mut dyn Console) -> &'a mut dyn Console {
+        match self {
+            Self::Console(session) => mem::replace(&mut session.core.console, console),
+            Self::Keys(session) => mem::replace(&mut session.core.console, console),
+            Self::Cli(session) => mem::replace(&mut session.console, console),
+        }
+    }
+
     pub(crate) fn shell(&mut self) -> &mut dyn Shell {
         match self {
             Self::Console(session) => session.as_mut(),
@@ -338,13 +358,16 @@ fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
     match pin {
         PinUse::Ignored => {}
         PinUse::ForLogin => session.takes_pin = true,
-        PinUse::AtStart => {
-            // The variables' names have no prefix, and the login is for the default cluster.
-            if let Err(failure) = session.log_in_by_environment("", None) {
-                console::report(&format!("CLOUDHSM_PIN: {failure}"));
-            }
-            // Discard the login's result, which would otherwise count as the first command's.
-            session.take_result(Outcome::Done);
-        }
+        PinUse::AtStart => log_in_by_pin(session),
     }
+}
+
+/// Logs a session of `cloudhsm-cli` in with `CLOUDHSM_ROLE` and `CLOUDHSM_PIN` if they are set, and reports a failure.
+pub(crate) fn log_in_by_pin(session: &mut cli::Session<'_>) {
+    // The variables' names have no prefix, and the login is for the default cluster.
+    if let Err(failure) = session.log_in_by_environment("", None) {
+        console::report(&format!("CLOUDHSM_PIN: {failure}"));
+    }
+    // Discard the login's result, which would otherwise count as the first command's.
+    session.take_result(Outcome::Done);
 }

@@ -75,6 +75,8 @@ pub(crate) struct Log {
     pub(super) left_out_below_quit: Option<usize>,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
+    /// The line of the last command that has begun before the run has used a pipe or a device.
+    pub(super) last_command_before_stream: usize,
     /// The testbed's knowledge of which values are random.
     pub(super) origins: Origins,
     /// The index in `commands` of the command to which the pending output belongs. That command may have ended already.
@@ -314,6 +316,9 @@ impl Log {
     }
 
     pub(super) fn begin_command(&mut self, command: Command) {
+        if !self.origins.has_used_stream() {
+            self.last_command_before_stream = command.number;
+        }
         self.current = Some(self.commands.len());
         self.running = self.current;
         self.commands.push(command);

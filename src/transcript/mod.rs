@@ -110,6 +110,7 @@ pub use play::library::{record_script, replay, replay_staged, replay_with};
 pub use play::on_cluster::{play, record, record_on};
 pub(crate) use play::player::PlayedAs;
 pub use play::player::Player;
+pub(crate) use play::sessions::Pause;
 pub(crate) use read::conflict::refuse_conflicts;
 pub use read::saved_text::{Kind, SavedText};
 pub use report::diff::diff;

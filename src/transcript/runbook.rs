@@ -9,12 +9,12 @@ use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
-use super::line::is_deletion;
+use super::line::{is_command_input, is_deletion};
 use super::markdown::{self, Page, Values};
 use super::parsed::{ClusterKind, ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
-use super::play::sessions;
+use super::play::sessions::{self, Pause};
 use super::read::layout::Layout;
 use super::read::{conflict, plain, turns};
 use super::{Playback, Player, Strictness};
@@ -78,6 +78,18 @@ impl Runbook {
 
     pub(crate) fn has_sessions(&self) -> bool {
         !self.turns.is_empty()
+    }
+
+    pub(crate) fn line_count(&self) -> usize {
+        self.layout.lines.len()
+    }
+
+    /// Returns the line number of the last command that begins at or above the line with this number.
+    pub(crate) fn command_at_or_above(&self, line: usize) -> Option<usize> {
+        let has_command = |(_, parsed): &(usize, &ParsedLine)| {
+            parsed.prompted().is_some_and(|(prompt, typed)| is_command_input(prompt, typed))
+        };
+        (1..=line).zip(self.layout.parsed_lines()).filter(has_command).map(|(number, _)| number).last()
     }
 
     /// Returns whether the file has the comment that `record` writes if it has skipped prompts. A file with that
@@ -240,13 +252,14 @@ fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) 
 
 impl Prepared<'_> {
     /// Plays the file. The result shows the placeholders, and not their values. `stop_rule` says what ends the run
-    /// early, and is ignored on a test cluster.
+    /// early, and is ignored on a test cluster. With a `pause`, the run ends before that command.
     pub(crate) fn replay(
         &self,
         testbed: &Testbed,
         played_as: PlayedAs,
         stop_rule: StopRule,
         on_warning: OnWarning,
+        pause: Option<Pause<'_>>,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
         let form = if page.is_some() { Form::Page } else { Form::of(&self.filled.transcript()) };
@@ -260,13 +273,14 @@ impl Prepared<'_> {
         player.evaluation.on_warning = on_warning;
         Protection::assume_directories(form.assumes_directories());
 
-        let mut bare = sessions::play(player, turns, testbed, stop_rule).map_err(|mut error| {
+        let mut bare = sessions::play(player, turns, testbed, stop_rule, pause).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
                 *reason = self.values.hide(reason);
             }
             error
         })?;
+        bare.played_as = played_as;
 
         let Some(Page { captions, spellings, .. }) = page else {
             return Ok(layout.apply_to_file(bare, |_, line| line.to_owned()));

@@ -19,6 +19,7 @@ mod copying;
 mod directives;
 mod first_login;
 mod forgotten_login;
+mod handover;
 mod hint_commands;
 mod history;
 mod interactive;

@@ -50,6 +50,8 @@ pub struct Script<R, W> {
     is_in_file: bool,
     /// Set if any [`Source`] is standard input, even one that has been read already.
     has_stdin_source: bool,
+    /// Set if a person's prompt follows the script, as with `--prompt`.
+    precedes_prompt: bool,
     directory: ScriptDirectory,
     carry_over: CarryOver,
     output: Output<W>,
@@ -113,6 +115,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             later_sources: VecDeque::new(),
             is_in_file: false,
             has_stdin_source: false,
+            precedes_prompt: false,
             directory: ScriptDirectory::default(),
             carry_over: CarryOver::default(),
             output: Output::new(output, Format::Text),
@@ -143,6 +146,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             later_sources: self.later_sources,
             is_in_file: self.is_in_file,
             has_stdin_source: self.has_stdin_source,
+            precedes_prompt: self.precedes_prompt,
             directory: self.directory,
             carry_over: self.carry_over,
             output: Output::new(output, format),
@@ -241,17 +245,20 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.echo_line(read, redact)
     }
 
+    /// Puts a line back, because a directive above it has ended the session.
+    fn leave_for_next_session(&mut self, read: RawLine) {
+        if let RawLine::Line(line) = read {
+            self.pushed_back = Some(line);
+        }
+    }
+
     /// Echoes the redacted line after its prompt. The directives above the line must have run.
     fn echo_line(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
-        // If a directive has ended the session, the line is left for the next session.
-        let read = match read {
-            RawLine::Line(line) if self.is_halted => {
-                self.pushed_back = Some(line);
-                RawLine::End
-            }
-            _ if self.is_halted => RawLine::End,
-            read => read,
-        };
+        if self.is_halted {
+            self.leave_for_next_session(read);
+            self.echo("\n");
+            return Input::Ended;
+        }
 
         match read {
             RawLine::Line(line) => {

@@ -75,7 +75,10 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Reads and echoes the next command line.
     pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
-        let mut read = self.next_command_line(prompt);
+        // If a person's prompt follows the script, the script must not end with an empty prompt of its own. So it
+        // prints a prompt only when it has found a line for it.
+        let (prompt_before, prompt_after) = if self.precedes_prompt { ("", prompt) } else { (prompt, "") };
+        let mut read = self.next_command_line(prompt_before);
         let begun = self.passwords.begun.take();
         // A backslash does not continue a command in another source.
         while begun.is_none() && self.moves_on_after(&read) {
@@ -98,6 +101,11 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
+        if self.precedes_prompt && (self.is_halted || matches!(read, RawLine::End)) {
+            self.leave_for_next_session(read);
+            return Input::Ended;
+        }
+        self.write_prompt(prompt_after);
         let redact = if self.passwords.is_masked { redact_every_word } else { self.redact };
         let begun = begun.unwrap_or_default();
         self.echo_line(read, |line| redact_continued(redact, &begun, line))

@@ -28,6 +28,9 @@ enum SourceKind {
     StandardInput,
     /// Consecutive `-c` options. All such sources have the same name, so their lines are numbered through.
     Options { lines_before: usize },
+    /// The prompt of `--prompt`, which follows all other sources. It has no lines, because a terminal reads what is
+    /// typed there. It counts as a source so that `quit` in the last file ends only that file.
+    Prompt,
 }
 
 /// The directory of the file that a script is reading. A script changes the directory when it moves on, and all clones
@@ -55,11 +58,19 @@ impl Source {
             kind: SourceKind::Options { lines_before },
         }
     }
+
+    pub(crate) fn prompt() -> Self {
+        Self { name: "the prompt".to_owned(), lines: Box::new(io::empty()), kind: SourceKind::Prompt }
+    }
 }
 
 impl<R> Source<R> {
     pub(crate) fn is_standard_input(&self) -> bool {
         matches!(self.kind, SourceKind::StandardInput)
+    }
+
+    fn is_prompt(&self) -> bool {
+        matches!(self.kind, SourceKind::Prompt)
     }
 }
 
@@ -83,7 +94,7 @@ impl ScriptDirectory {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn set(&self, directory: PathBuf) {
+    pub(crate) fn set(&self, directory: PathBuf) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = directory;
     }
 }
@@ -93,6 +104,7 @@ impl<R: Read, W: Write> Script<R, W> {
     #[must_use]
     pub(in crate::console) fn reading(mut self, sources: Vec<Source<R>>) -> Self {
         self.has_stdin_source = sources.iter().any(Source::is_standard_input);
+        self.precedes_prompt = sources.iter().any(Source::is_prompt);
         self.later_sources = sources.into();
         self.begin_next_source();
         self
@@ -144,7 +156,8 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Prints the text that `warning` returns for the name of the next source, if any.
     fn warn_of(&self, warning: fn(&CarryOver, &str) -> Option<String>) {
         let name = self.name().unwrap_or("stdin");
-        if let Some(next) = self.later_sources.front()
+        // The prompt needs no warning: it shows the selected server, and a file's options end before it.
+        if let Some(next) = self.later_sources.front().filter(|next| !next.is_prompt())
             && let Some(text) = warning(&self.carry_over, &next.name)
         {
             report(&make_safe_for_expect(&format!("{name}: warning: {text}")));
@@ -166,6 +179,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.directory.set(PathBuf::new());
                 self.line_number = 0;
             }
+            SourceKind::Prompt => {}
             SourceKind::Options { lines_before } => {
                 self.directory.set(PathBuf::new());
                 self.line_number = lines_before;

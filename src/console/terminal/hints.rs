@@ -32,8 +32,12 @@ impl Terminal {
 pub(super) fn are_enabled(reader: Audience) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
-    (has_terminal || reader == Audience::Person)
-        && !env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
+    (has_terminal || reader == Audience::Person) && !are_hints_off()
+}
+
+/// Returns whether the user has set `CLOUDHSM_HINTS=off`.
+pub(crate) fn are_hints_off() -> bool {
+    env::var("CLOUDHSM_HINTS").is_ok_and(|hints| hints.eq_ignore_ascii_case("off"))
 }
 
 /// Returns the advice as `hint:` lines.

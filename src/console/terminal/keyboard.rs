@@ -229,6 +229,16 @@ impl Keyboard {
         self.ahead.clear();
     }
 
+    /// Discards the input that waits in the terminal, and returns whether there was any. A long paste arrives in parts,
+    /// so this reads on until the input pauses.
+    pub(super) fn discard_pending(&mut self) -> bool {
+        let had_input = self.tty.has_input(Duration::ZERO);
+        while had_input && self.tty.has_input(PASTE_GAP) && self.tty.read(&mut self.ahead) {
+            self.clear();
+        }
+        had_input
+    }
+
     /// Takes the buffered bytes, to pass them to the line editor.
     pub(super) fn take(&mut self) -> VecDeque<u8> {
         mem::replace(&mut self.ahead, VecDeque::with_capacity(CHUNK))

@@ -36,7 +36,7 @@ mod typing;
 pub(crate) use detector::is_job_of_a_shell;
 pub use directives::DirectiveSupport;
 pub(crate) use directives::Safeguards;
-pub(crate) use hints::make_safe_for_expect;
+pub(crate) use hints::{are_hints_off, make_safe_for_expect};
 pub use history::history_file;
 pub use mode::TerminalMode;
 
@@ -83,6 +83,9 @@ pub struct Terminal {
     /// Set once the input has ended. No later prompt is shown.
     ended: bool,
 }
+
+/// Restores the modes of a [leaked](Terminal::leak) terminal when it is dropped.
+pub(crate) struct ModesGuard(Arc<Tty>);
 
 /// The reader of the output.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -139,6 +142,20 @@ impl Terminal {
         terminal.set_mode(mode);
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
+    }
+
+    /// Keeps the terminal until the program ends, so that a session of any lifetime can borrow it. The terminal is
+    /// then never dropped, so the guard restores the modes instead.
+    pub(crate) fn leak(self) -> (&'static mut Self, ModesGuard) {
+        let guard = ModesGuard(Arc::clone(&self.tty));
+        (Box::leak(Box::new(self)), guard)
+    }
+
+    /// Discards all that has been typed so far, and returns whether there was anything. A background job first waits
+    /// until it is in the foreground.
+    pub(crate) fn discard_input(&mut self) -> bool {
+        self.tty.enter(TtyPhase::Starting);
+        self.keyboard.discard_pending()
     }
 
     /// Runs `read` with the terminal modes for a prompt, and then switches to the modes for a running command. If
@@ -414,6 +431,12 @@ impl Console for Terminal {
 impl Drop for Terminal {
     fn drop(&mut self) {
         self.tty.close();
+    }
+}
+
+impl Drop for ModesGuard {
+    fn drop(&mut self) {
+        self.0.close();
     }
 }
 

@@ -9,6 +9,7 @@ use signal_hook::flag;
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
+use crate::console::signals::{before_exit_by_signal, leave_signals_to_terminal};
 use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
 use client::interrupt::Interrupt;
@@ -20,6 +21,11 @@ pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
     // it is set before that thread sees the signal.
     flag::register(SIGINT, Arc::clone(tty.sigint_pending()))?;
     let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGINT, SIGTERM, SIGHUP, SIGQUIT])?;
+    // A script that has run before this terminal was opened may already be ending the program for an earlier signal.
+    let closing_tty = Arc::clone(tty);
+    before_exit_by_signal(move || closing_tty.close());
+    leave_signals_to_terminal();
+
     let tty = Arc::clone(tty);
     thread::Builder::new().name("signals".to_owned()).spawn(move || {
         for signal in signals.forever() {

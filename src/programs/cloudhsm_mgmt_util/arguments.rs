@@ -18,9 +18,9 @@ use super::sign::SignArguments;
 use super::translate::TranslateArguments;
 use crate::arguments::arguments;
 use crate::configure::{CONSOLE_FILE, exec_advice};
-use crate::console::{self, Console, Language, LineRules, Lines, Output, Script, Verbosity};
+use crate::console::{self, Console, Language, LineRules, Lines, Output, Script, Source, Verbosity};
 use crate::generate::Artifact;
-use crate::programs::error::ProgramError;
+use crate::programs::error::{ProgramError, PromptError};
 use crate::programs::exec_config::ExecConfig;
 use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
 use crate::programs::{config_argument, help, usage, with_manual};
@@ -56,6 +56,13 @@ pub(super) struct Arguments {
 
     #[command(flatten)]
     script: ScriptOptions,
+
+    /// After -c and -f, even if they fail, show the prompt in the same session; needs a terminal
+    ///
+    /// The login and the selected server stay. --yes, --on-refusal, --on-error and --quiet end with the scripts, and
+    /// whatever was typed before the prompt is discarded. The exit code is that of the scripts.
+    #[arg(long)]
+    pub(super) prompt: bool,
 
     #[command(flatten)]
     pub(super) session: SessionArguments,
@@ -109,6 +116,7 @@ const HEADINGS: &[(&str, &[&str])] = &[
         &[
             "commands",
             "file",
+            "prompt",
             "on_error",
             "yes",
             "on_refusal",
@@ -154,15 +162,26 @@ impl Arguments {
     ///
     /// # Errors
     ///
-    /// If a file cannot be read, or if `--output json` is combined with commands that are typed at a terminal.
+    /// If a file cannot be read, if `--output json` is combined with commands that are typed at a terminal, or if
+    /// `--prompt` cannot follow the script.
     pub(super) fn script(&self, language: &Language) -> Result<Script<Box<dyn Read>, Sink>, ProgramError> {
+        if self.prompt && self.output == Output::Json {
+            return Err(PromptError::Json.into());
+        }
         let script = if self.has_script() {
-            console::script_of(self.script.open()?, language)
+            let mut sources = self.script.open()?;
+            sources.extend(self.prompt.then(Source::prompt));
+            console::script_of(sources, language)
         } else {
             Lines::Stdin.into_script(language)
         };
         if self.output == Output::Json && script.reads_standard_input() && io::stdin().is_terminal() {
             return Err(ProgramError::JsonAtTerminal);
+        }
+        if self.prompt && script.reads_standard_input() {
+            return Err(
+                if self.has_script() { PromptError::StandardInput } else { PromptError::NoScript }.into()
+            );
         }
         Ok(script)
     }

@@ -104,7 +104,7 @@ pub(super) fn run<T: Send + 'static>(
     }
     drop(sender);
     collect(&shared, &workers, count, &results, report);
-    workers.iter().for_each(|worker| worker.set_scratch(None));
+    workers.iter().for_each(|worker| worker.delete_scratch());
     shared.is_over.store(true, Ordering::SeqCst);
     Ok(Some(shared.signal.load(Ordering::SeqCst)).filter(|signal| *signal != 0))
 }
@@ -117,6 +117,10 @@ impl Worker {
         let path = scratch.path().to_owned();
         self.set_scratch(Some(scratch));
         Ok(path)
+    }
+
+    pub(super) fn delete_scratch(&self) {
+        self.set_scratch(None);
     }
 
     fn set_scratch(&self, scratch: Option<TempDir>) {
@@ -138,7 +142,7 @@ impl Worker {
                 return;
             }
             let done = work(index, self);
-            self.set_scratch(None);
+            self.delete_scratch();
             if self.cancellation.is_raised() || results.send((index, done)).is_err() {
                 return;
             }
@@ -155,7 +159,9 @@ impl Worker {
 fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
     let mut signals = Signals::new(console::not_ignored(&[SIGHUP, SIGINT, SIGTERM]))?;
     let watch = move || {
-        let Some(signal) = signals.forever().next() else { return };
+        let Some(signal) = signals.forever().find(|_| !console::are_signals_left_to_terminal()) else {
+            return;
+        };
         shared.signal.store(signal, Ordering::SeqCst);
         if !shared.is_over.load(Ordering::SeqCst) {
             shared.cancellation.raise();

@@ -2,6 +2,7 @@
 //! `--config`, or a new test cluster for each file.
 
 use std::path::PathBuf;
+use std::rc::Rc;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::Args;
@@ -200,13 +201,13 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        work: impl FnOnce(&Testbed) -> Result<T, Finding>,
+        work: impl FnOnce(&Rc<Testbed>) -> Result<T, Finding>,
     ) -> Result<T, Finding> {
         let directory = file.directory();
         let overlay =
             || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(Finding::unusable);
         let work = |testbed| {
-            let testbed = self.prepared(testbed, file, worker);
+            let testbed = Rc::new(self.prepared(testbed, file, worker));
             let result = work(&testbed);
             self.standing_faults().update_from(&testbed);
             result

@@ -20,7 +20,6 @@ mod text_file;
 mod translate;
 
 use std::process::ExitCode;
-use std::rc::Rc;
 
 use arguments::{Arguments, Subcommands};
 use clap::CommandFactory;
@@ -28,10 +27,11 @@ use client::interrupt::Interrupt;
 use config::ConfigFiles;
 
 use super::error::{ProgramError, exit};
+use super::handover::Handover;
 use super::sessions::Program;
-use crate::cmu::{COMMANDS, is_answer};
+use crate::cmu::COMMANDS;
 use crate::command::CompletionData;
-use crate::console::{self, Language, Output, Verbosity};
+use crate::console::{self, Output, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::shell::{Tool, code};
 use crate::testbed::ToolSession;
@@ -63,8 +63,9 @@ pub fn main() -> ExitCode {
 fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     let completion = CompletionData::default();
-    let language = language(&completion);
+    let language = Tool::Console.language(&completion);
     let script = arguments.script(&language)?;
+    let handover = arguments.prompt.then(|| Handover::new(arguments.terminal)).transpose()?;
     let script_directory = script.directory();
     let carry_over = script.carry_over();
     let history = arguments.terminal.history(PROGRAM);
@@ -104,30 +105,17 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         script_directory,
         carry_over,
         completion,
+        handover,
     };
 
-    program.run(testbed, |session| {
+    Ok(program.run(testbed, |session| {
         if let (ToolSession::Console(session), Some(files)) = (session, &files) {
             files.warn(session);
             session.hint_at_limited_mode();
         }
         // There is no exit code yet: the session goes on to read its commands.
         None
-    })
-}
-
-/// Returns the callbacks with which the console hides this tool's passwords, keeps its history, completes its commands,
-/// and hints at their arguments.
-fn language(completion: &CompletionData) -> Language {
-    let completion = completion.clone();
-    Language {
-        redact: |line| COMMANDS.redact(line),
-        is_answer,
-        recall: |line| COMMANDS.recall(line),
-        is_kept: |line| COMMANDS.is_public(line),
-        complete: Rc::new(move |line| COMMANDS.complete(line, &completion)),
-        hint: |line| COMMANDS.hint(line),
-    }
+    }))
 }
 
 /// Returns the definition of the command line, from which its documentation is generated.

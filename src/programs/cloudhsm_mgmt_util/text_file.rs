@@ -72,8 +72,8 @@ impl TextFile {
         directory.unwrap_or(Path::new(""))
     }
 
-    fn is_regular(&self) -> bool {
-        self.path.is_file() && !files::is_standard_input(&self.name)
+    pub(super) fn is_regular(&self) -> bool {
+        is_regular(&self.path)
     }
 
     /// Returns the reason why this text must not replace the file, if there is one.
@@ -101,6 +101,11 @@ impl TextFile {
         let written = files::replace(&self.path, &self.original.encode(&text), files::Readers::Everybody);
         Ok(written.map_err(AccessError::from)?)
     }
+}
+
+/// Returns whether a path names a regular file, which can be read again. Standard input does not count.
+pub(super) fn is_regular(path: &Path) -> bool {
+    path.is_file() && !files::is_standard_input(&name_of(path))
 }
 
 pub(super) fn is_markdown(path: &Path) -> bool {

@@ -10,7 +10,6 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::rc::Rc;
 
 use clap::{CommandFactory, Parser};
 use client::cluster::{Dial, all_unlisted, members};
@@ -22,12 +21,13 @@ use self::error::KeyToolError;
 use super::error::exit;
 use super::exec_config::ExecConfig;
 use super::options::{DevArguments, TerminalArguments, build_from_env, means_standard_input, with_bare_dev};
-use super::sessions::{NOT_STARTED, Program};
+use super::session_setup::NOT_STARTED;
+use super::sessions::Program;
 use super::{config_argument, usage};
 use crate::arguments::arguments;
 use crate::command::CompletionData;
 use crate::configure::{advice, other_cluster_warning};
-use crate::console::{self, Language, Lines, Output, ScriptDirectory, Verbosity};
+use crate::console::{self, Lines, Output, ScriptDirectory, Verbosity};
 use crate::generate::{Artifact, ManualSection, generate};
 use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::outcome::Outcome;
@@ -216,10 +216,11 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     // Connecting takes time, and anything that is typed before the console is open is echoed twice. So the console is
     // opened first.
     let history = arguments.terminal.history(PROGRAM);
+    let language = Tool::Keys.language(&CompletionData::default());
     let console = if matches!(source, Source::Single(_)) {
-        console::open_for_command(language(), &interrupt)
+        console::open_for_command(language, &interrupt)
     } else {
-        console::open_for(source.lines()?, Output::Text, language(), &interrupt, history.as_deref())
+        console::open_for(source.lines()?, Output::Text, language, &interrupt, history.as_deref())
     };
     let mut console = console?;
     if let Some(mode) = arguments.terminal.terminal {
@@ -244,6 +245,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         script_directory: source.directory(),
         carry_over: console::CarryOver::default(),
         completion: CompletionData::default(),
+        handover: None,
     };
 
     // This runs when a session has started. If it returns an exit code, the session reads no commands.
@@ -259,19 +261,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         }
         None
     };
-    Ok(program.run(testbed, begin)?)
-}
-
-/// Returns this tool's redaction, completion and hints for the console.
-fn language() -> Language {
-    Language {
-        redact: |line| COMMANDS.redact(line),
-        is_answer: |_| false,
-        recall: |line| COMMANDS.recall(line),
-        is_kept: |line| COMMANDS.is_public(line),
-        complete: Rc::new(|line| COMMANDS.complete(line, &CompletionData::default())),
-        hint: |line| COMMANDS.hint(line),
-    }
+    Ok(program.run(testbed, begin))
 }
 
 /// The source of the commands.

@@ -46,7 +46,7 @@ pub fn replay_staged(
     strictness: Strictness,
 ) -> Result<Playback, String> {
     let player = Player::of_transcript(transcript, strictness, stage);
-    sessions::play(player, &turns(transcript), testbed, StopRule::Never).map_err(Finding::message)
+    sessions::play(player, &turns(transcript), testbed, StopRule::Never, None).map_err(Finding::message)
 }
 
 /// Replays as [`replay`] does, with a custom stage for the directives. `session` starts each session, and runs it with

@@ -11,7 +11,7 @@ use crate::cmu::Caution;
 use crate::console::Console;
 use crate::kmu;
 use crate::shell::Tool;
-use crate::testbed::{PinUse, SessionOptions, Testbed, ToolSession};
+use crate::testbed::{PinUse, SessionOptions, Target, Testbed, ToolSession};
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
@@ -28,22 +28,34 @@ struct Sessions<'s, S> {
     testbed: &'s Testbed,
     /// What ends the run early, so that later commands cannot do harm. The rule does not apply on a test cluster.
     stop_rule: StopRule,
+    pause: Option<Pause<'s>>,
+}
+
+/// A request to play a file only up to a command, and to pass that command's open session on.
+#[derive(Clone, Copy)]
+pub(crate) struct Pause<'p> {
+    /// The number of the command's line. The command itself does not run.
+    pub(crate) line: usize,
+    /// Continues the session, and disconnects it. This is not called if no session reaches the command.
+    pub(crate) take_over: &'p dyn Fn(ToolSession<'_>, Target),
 }
 
 /// Plays all turns, each in a session of the tool that the turn names.
 pub(crate) fn play<S: Stage>(
-    player: Player<S>,
+    mut player: Player<S>,
     turns: &[Turn],
     testbed: &Testbed,
     stop_rule: StopRule,
+    pause: Option<Pause<'_>>,
 ) -> Result<Playback, Finding> {
+    player.pause_line = pause.map(|pause| pause.line);
     let journal = player.journal();
     let player = RefCell::new(player);
     // A session borrows its console for as long as it is open, and any turn may start a session. So each turn gets a
     // console of its own, and all consoles read from the one player.
     let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
     let mut unused_consoles = consoles.iter_mut();
-    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule };
+    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule, pause };
     let playback = run_turns(&player, turns, testbed, stop_rule, |turn, next| match unused_consoles.next() {
         Some(console) => sessions.take_turn(turn, next, console),
         None => Ok(()),
@@ -112,7 +124,9 @@ impl<'s, S: Stage> Sessions<'s, S> {
         if let Some(mut session) = session {
             self.testbed.resume_session(tool);
             self.journal.run_commands(session.shell(), options.on_error, self.testbed);
-            if self.player.borrow().is_waiting() && !is_single_command {
+            if let Some(pause) = self.pause.filter(|_| self.player.borrow().is_paused()) {
+                (pause.take_over)(session, turn.target);
+            } else if self.player.borrow().is_waiting() && !is_single_command {
                 self.open.push((tool, session));
             } else {
                 let goodbye_start = self.journal.mark();

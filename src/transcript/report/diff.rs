@@ -132,6 +132,12 @@ pub(crate) fn first_difference<'c>(
     Some(line.command.unwrap_or((line.old_offset + 1, line.text.trim_end())))
 }
 
+/// Returns the line number of the first command whose output has a change.
+pub(super) fn first_changed_command(changes: &[Change], starts: Option<&OutputStarts>) -> Option<usize> {
+    let mut changed = lines(changes, starts).into_iter().filter(|line| line.tag != ChangeTag::Equal);
+    changed.find_map(|line| line.command).map(|(number, _)| number)
+}
+
 /// Splits the changes into lines. Without `starts`, commands are recognized by their prompts.
 fn lines<'c>(changes: &'c [Change], starts: Option<&OutputStarts>) -> Vec<DiffLine<'c>> {
     let mut lines = Vec::new();

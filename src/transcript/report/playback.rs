@@ -4,7 +4,7 @@ use std::mem;
 
 use protocol::Secret;
 
-use super::diff::{OutputStarts, first_difference, unified};
+use super::diff::{OutputStarts, first_changed_command, first_difference, unified};
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
@@ -24,6 +24,7 @@ use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis};
 use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::Source;
+use crate::transcript::play::player::PlayedAs;
 
 /// The result of playing a transcript or recording a script.
 #[derive(Default)]
@@ -43,6 +44,9 @@ pub struct Playback {
     pub(crate) has_hidden_command: bool,
     /// Whether a command has used a pipe or a device, so that the run cannot be repeated.
     pub(crate) has_used_stream: bool,
+    /// The line of the last command that a second run can reach without using a pipe or a device again.
+    pub(crate) last_command_before_stream: usize,
+    pub(crate) played_as: PlayedAs,
     /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
     /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
     pub(crate) unsafe_step: Option<usize>,
@@ -102,6 +106,8 @@ impl Playback {
             commands: log.commands.len(),
             has_hidden_command: log.commands.iter().any(|command| command.source == Source::Hidden),
             has_used_stream: log.origins.has_used_stream(),
+            last_command_before_stream: log.last_command_before_stream,
+            played_as: PlayedAs::Program,
             invented_answers: mem::take(&mut evaluation.invented_answers),
             has_new_failure: evaluation.has_new_failure,
             findings,
@@ -163,6 +169,14 @@ impl Playback {
     pub(crate) fn first_difference(&self) -> Option<(usize, String)> {
         let (number, line) = first_difference(&self.changes, self.output_starts.as_ref())?;
         Some((number, self.mask.line(line).trim().to_owned()))
+    }
+
+    /// Returns the line number of the first command that newly fails, or whose output differs. A `#! file` counts as a
+    /// command, but a tool's banner belongs to none.
+    pub(crate) fn first_differing_command(&self) -> Option<usize> {
+        let regressions = self.failures.iter().filter(|failure| failure.kind == FailureKind::Regression);
+        let changed = first_changed_command(&self.changes, self.output_starts.as_ref());
+        regressions.map(|failure| failure.number).chain(changed).min()
     }
 
     /// Returns a mask that also knows the passwords in the lines that the session lacks: the file's prose, and its

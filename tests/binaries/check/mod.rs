@@ -13,6 +13,7 @@ mod golden;
 mod hints;
 mod inputs;
 mod lasting;
+mod list;
 mod lost_steps;
 mod markdown;
 mod missing_answers;

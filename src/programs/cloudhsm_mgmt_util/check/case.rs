@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use super::first_play::FirstPlay;
 use super::verdict::Verdict;
 use crate::plural::counted;
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
@@ -20,6 +21,7 @@ pub(super) struct Case {
     pub(super) diff: String,
     /// Whether the file differs, and `--update` would rewrite it.
     pub(super) is_updatable: bool,
+    pub(super) first_play: FirstPlay,
 }
 
 /// Each verdict in the order of the summary, with its word. `Skipped` is missing, because the summary counts
@@ -44,6 +46,7 @@ impl Case {
             findings: Vec::new(),
             diff: String::new(),
             is_updatable: false,
+            first_play: FirstPlay::default(),
         }
     }
 

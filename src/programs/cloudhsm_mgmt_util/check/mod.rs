@@ -3,38 +3,40 @@
 //! A *transcript* is a saved session, and a *page* is a Markdown file that shows sessions. Once parsed, either is
 //! called a *runbook*. To *play* a file is to run its commands. Worker threads play the files and collect *findings*,
 //! such as differences and warnings, from which each file's verdict follows. The main thread prints the results, and
-//! updates the files.
+//! updates the files. With `--prompt`, it then plays the file again for a person.
 
 pub(super) mod case;
+mod first_play;
 mod junit;
 mod left_out;
+mod list;
 mod misnamed;
+mod play;
+mod prompt;
 mod search;
 mod setups;
 pub(super) mod verdict;
 
+use std::collections::HashSet;
 use std::num::NonZero;
 use std::path::PathBuf;
 use std::sync::{Arc, Once, OnceLock};
-use std::thread;
 use std::time::Instant;
+use std::{io, thread};
 
 use clap::Args;
-use files::{AccessLog, Protection, StdoutRule, UnusualSpace};
+use files::{Protection, StdoutRule};
 
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
-use super::record::{Recording, reject_passwords};
 use super::text_file::TextFile;
 use crate::console;
 use crate::programs::error::ProgramError;
 use crate::sanitize::printed;
-
-use crate::testbed::Testbed;
-use crate::transcript::{
-    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
-};
+use crate::transcript::{Finding, FindingKind, Playback};
 use case::Case;
+use first_play::FirstPlay;
+use prompt::PromptRequest;
 use search::Found;
 use verdict::{Mode, Verdict};
 
@@ -78,6 +80,16 @@ pub(super) struct CheckArguments {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
+    /// After the check, play the file again, and show a prompt before the first command that differs, or before the
+    /// command of LINE; needs a terminal, a test cluster and a single file
+    #[arg(long, value_name = "LINE", num_args = 0..=1, require_equals = true)]
+    #[arg(conflicts_with_all = ["update", "junit", "list"])]
+    prompt: Option<Option<NonZero<usize>>>,
+
+    /// Print the files that would be checked, in their order, and run none
+    #[arg(long)]
+    list: bool,
+
     /// Give the placeholder <NAME> of a page its value; can be repeated [default: $CLOUDHSM_VAR_NAME]
     #[allow(rustdoc::invalid_html_tags, reason = "this is help text")]
     #[arg(long = "var", value_name = "NAME=VALUE")]
@@ -103,6 +115,7 @@ out, or if the page has switched clusters. Without --strict, some omissions abov
 Examples:
   cloudhsm_mgmt_util check --strict runbooks
   cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
+  cloudhsm_mgmt_util check --prompt=17 runbook.md
 
 docs/transcripts.md and docs/runbooks.md are the guides, and docs/reference/check.md explains wildcards and reports.";
 
@@ -142,26 +155,30 @@ impl CheckArguments {
         if !self.values.iter().all(|argument| argument.contains('=')) {
             return Err(ProgramError::MalformedVariable);
         }
+        if self.list {
+            return Ok(list::print(&self.find_files().0));
+        }
+        let prompt = self.prompt.map(|line| PromptRequest::new(&self, line)).transpose()?;
 
         // Each job runs its own cluster in this process, so both ends of every connection count as open files here.
         hsmd::process::allow_all_files();
-        let found: Arc<[Found]> = self.find_files()?.into();
+        let (found, setups) = self.find_files();
+        self.check_report_path(&found, &setups)?;
         let mut cases: Vec<Case> = found.iter().map(|it| Case::new(&it.path, Verdict::NotRun)).collect();
 
-        let junit = self.junit.clone();
-        let print: fn(&str) = if self.prints_junit() { report_lines } else { super::print };
+        let arguments = Arc::new(self);
         let start = Instant::now();
-        let write_junit = |cases: &[Case]| match &junit {
+        let write_junit = |cases: &[Case]| match &arguments.junit {
             Some(path) => junit::write(path, cases, start.elapsed()).map_err(ProgramError::File),
             None => Ok(()),
         };
         // CI must not show the report of an earlier run, even if this one is killed.
-        if let Some(path) = &junit {
+        if let Some(path) = &arguments.junit {
             junit::supersede(path, &cases);
         }
 
-        let hsms = match self.hsms.load() {
-            Ok(hsms) => hsms,
+        let hsms = match arguments.hsms.load() {
+            Ok(hsms) => Arc::new(hsms),
             Err(error) => {
                 for case in &mut cases {
                     case.conclude(Verdict::Invalid, vec![Finding::unusable(&error)]);
@@ -169,10 +186,32 @@ impl CheckArguments {
                 return write_junit(&cases).and(Err(error));
             }
         };
-
         hsms.note_accepted_directives();
 
+        let signal = Arc::clone(&arguments).check_all(Arc::clone(&hsms), found, &mut cases);
+        let written = write_junit(&cases);
+        arguments.printer()(&case::summary(&cases));
+        if let Some(signal) = signal? {
+            console::exit_by_signal(signal);
+        }
+
+        match (prompt, cases.as_slice()) {
+            (Some(prompt), [case]) => prompt.run(&hsms, case, &arguments.values),
+            _ => prompt::suggest(&arguments, &cases),
+        }
+        written.map(|()| case::exit_code(&cases))
+    }
+
+    /// Checks the files, prints each result, and stores it in `cases`, which has an entry for each file. Returns the
+    /// signal that has cancelled the run, if any.
+    fn check_all(
+        self: Arc<Self>,
+        hsms: Arc<Hsms>,
+        found: Vec<Found>,
+        cases: &mut [Case],
+    ) -> io::Result<Option<i32>> {
         let jobs = self.job_count();
+        let print = self.printer();
         let count = found.len();
         let tests = found.iter().filter(|file| file.verdict.is_none()).count();
         let stop = Arc::new(OnceLock::new());
@@ -185,40 +224,36 @@ impl CheckArguments {
             Some(self.check_file(&hsms, file, later, tests, worker, &workers_stop))
         };
         let size_noted = Once::new();
-        let signal =
-            batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
-                (Some(case), Ended::Done(Some(checked))) => {
-                    *case = checked.publish(print, &size_noted);
-                    if fail_fast {
-                        stop_after_failure(case, &stop);
-                    }
+        batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
+            (Some(case), Ended::Done(Some(checked))) => {
+                *case = checked.publish(print, &size_noted);
+                if fail_fast {
+                    stop_after_failure(case, &stop);
                 }
-                (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
-                (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
-            });
-
-        let written = write_junit(&cases);
-        print(&case::summary(&cases));
-        if let Some(signal) = signal? {
-            console::exit_by_signal(signal);
-        }
-        written.map(|()| case::exit_code(&cases))
+            }
+            (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
+            (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
+        })
     }
 
-    /// Returns the files to check or to skip. Fails if the JUnit report would replace a file that must be kept.
-    fn find_files(&self) -> Result<Vec<Found>, ProgramError> {
+    /// Returns the files to check or to skip, and the paths of the setup files.
+    fn find_files(&self) -> (Vec<Found>, HashSet<PathBuf>) {
         let mut found = search::find(&self.transcripts);
         let setups = setups::find(&found, self.hsms.setup.as_deref(), &self.values);
         setups::skip(&mut found, &setups, self.mode());
         if self.fail_skipped {
             found.iter_mut().for_each(Found::fail_if_skipped);
         }
+        (found, setups)
+    }
 
+    /// Fails if the JUnit report would replace a file that must be kept.
+    fn check_report_path(&self, found: &[Found], setups: &HashSet<PathBuf>) -> Result<(), ProgramError> {
         if let Some(report) = &self.junit {
             // A path such as `new/../test` leads to its file only once `new` exists. If the directory cannot be
             // created, writing the report gives that error.
             let _ = junit::create_directory(report);
-            let inputs = found.iter().map(|file| &file.path).chain(&setups).chain(&self.hsms.config);
+            let inputs = found.iter().map(|file| &file.path).chain(setups).chain(&self.hsms.config);
             // With `--junit *.txt`, the first script would not run. On a configured cluster, the next script might then
             // delete a key that the first one was to export.
             let script = (self.hsms.is_configured() && junit::is_script(report)).then_some("a script");
@@ -226,7 +261,12 @@ impl CheckArguments {
                 return Err(ProgramError::ReportWouldReplace { name: case::name_of(report), what });
             }
         }
-        Ok(found)
+        Ok(())
+    }
+
+    /// Returns the function that prints diffs and the summary.
+    fn printer(&self) -> fn(&str) {
+        if self.prints_junit() { report_lines } else { super::print }
     }
 
     /// Returns how many files run at once. Files that share the HSMs of `--config` run one by one.
@@ -339,6 +379,9 @@ impl CheckArguments {
                 && matches!(verdict::judge(findings.clone(), Mode::Update), (Verdict::Updated, _));
         }
         let (verdict, findings) = verdict::judge(findings, self.mode());
+        if file.is_regular() {
+            checked.case.first_play = FirstPlay::of(&played, file.runbook.as_ref());
+        }
         checked.case.diff = played.diff(&file.name);
         checked.case.conclude(verdict, findings);
         checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;
@@ -356,125 +399,6 @@ impl CheckArguments {
             (true, false) => Mode::Update,
             (true, true) => Mode::AcceptFailures,
         }
-    }
-
-    fn stop_rule(&self) -> StopRule {
-        match self.mode() {
-            Mode::Check => StopRule::AtDifference,
-            Mode::Update => StopRule::AtNewFailure,
-            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
-        }
-    }
-
-    /// Returns the warnings about a page that are known before it runs.
-    fn warnings(&self, hsms: &Hsms, file: &TextFile) -> Vec<Finding> {
-        let Some(runbook) = &file.runbook else { return Vec::new() };
-        let deletions =
-            if hsms.is_lasting() { runbook.deletions(&self.values, hsms.kind()) } else { Vec::new() };
-        runbook.warnings(&deletions)
-    }
-
-    /// Under `--strict`, fails if the file has a warning that is known before it runs.
-    fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
-        if !self.strict {
-            return Ok(());
-        }
-        let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
-        let mut warnings: Vec<Finding> =
-            spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
-        warnings.extend(self.warnings(hsms, file));
-        if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
-    }
-
-    /// Replays a transcript or a page. With `--update`, also records a script, which turns it into a transcript.
-    fn play(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Vec<Finding>> {
-        let played = match (&file.runbook, file.saved.kind()) {
-            (Some(runbook), _) => {
-                let prepared = runbook.prepare(&self.values, hsms.kind())?;
-                if hsms.has_safety_stops()
-                    && let Some(error) = runbook.deletion_below_lost_step(&self.values, hsms.kind())
-                {
-                    return Err(vec![error]);
-                }
-                self.refuse_warnings(hsms, file)?;
-                if !runbook.has_sessions() {
-                    return Ok(Playback::default());
-                }
-
-                // Unless the file has the comment by which `record` notes skipped prompts, it may have been copied from
-                // a person's terminal. Testing that takes a second play, and so a new cluster.
-                let may_replay_as_person = !runbook.is_recording() && !self.hsms.is_configured();
-                if may_replay_as_person {
-                    self.replay_as_program_or_person(hsms, file, &prepared, worker)
-                } else {
-                    self.replay(hsms, file, &prepared, PlayedAs::Program, worker)
-                }
-            }
-            (None, Kind::Script) if self.update => {
-                refuse_conflicts(&file.saved.text)?;
-                reject_passwords(&self.hsms, file)?;
-                self.refuse_warnings(hsms, file)?;
-                let setup = self.hsms.setup.as_deref();
-                let recording =
-                    Recording { script: file, setup, directives: &[], destination: file.directory() };
-                recording.run(hsms, worker, self.stop_rule())
-            }
-            (None, Kind::Script) => Err(FindingKind::Script.into()),
-            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
-        };
-
-        played.map_err(|error| {
-            // If a directive has failed, the file has run only up to that line. Later files may rely on the rest, so on
-            // a cluster that keeps its changes, the whole run stops.
-            let stops = matches!(error.kind, FindingKind::Directive { .. })
-                && hsms.has_safety_stops()
-                && !self.accept_failures;
-            let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
-            let has_run_partly =
-                matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
-            let note = (has_run_partly && self.update && hsms.is_lasting())
-                .then(|| FindingKind::RanOnLastingCluster.into());
-            [error].into_iter().chain(stop).chain(note).collect()
-        })
-    }
-
-    /// Plays a file whose session may have been driven by a program or typed by a person. The tools print different
-    /// prompts and hints for each.
-    ///
-    /// The first play is as a program. If it does not confirm all of the file's lines and has used no pipe or device,
-    /// the file is played again as a person, on a new cluster. The play that confirms more lines is returned, or the
-    /// first play if they are equal.
-    fn replay_as_program_or_person(
-        &self,
-        hsms: &Hsms,
-        file: &TextFile,
-        prepared: &Prepared<'_>,
-        worker: &Worker,
-    ) -> Result<Playback, Finding> {
-        let accesses = AccessLog::start();
-        let played = self.replay(hsms, file, prepared, PlayedAs::Program, worker)?;
-        // A pipe cannot be read twice.
-        if played.mismatch_count() == 0 || played.has_used_stream || accesses.take().has_stream {
-            return Ok(played);
-        }
-        match console::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
-            (Ok(again), _) if again.mismatch_count() < played.mismatch_count() => Ok(again),
-            (Ok(_) | Err(_), _) => Ok(played),
-        }
-    }
-
-    fn replay(
-        &self,
-        hsms: &Hsms,
-        file: &TextFile,
-        prepared: &Prepared<'_>,
-        played_as: PlayedAs,
-        worker: &Worker,
-    ) -> Result<Playback, Finding> {
-        let on_warning =
-            if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
-        let play = |testbed: &Testbed| prepared.replay(testbed, played_as, self.stop_rule(), on_warning);
-        if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 }
 

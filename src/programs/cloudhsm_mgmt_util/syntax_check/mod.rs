@@ -10,19 +10,19 @@ use std::path::Path;
 
 use files::{AccessError, Utf8Reader, limit};
 
+use super::PROGRAM;
 use super::arguments::{Arguments, has_commands};
-use super::{PROGRAM, language};
 use crate::command::CompletionData;
 use crate::console::{self, Language, Lines};
 use crate::plural::counted;
 use crate::programs::error::ProgramError;
-use crate::shell::code;
+use crate::shell::{Tool, code};
 
 const CONFIG_SUFFIXES: [&str; 3] = [".cfg", ".conf", ".json"];
 
 /// Reports every faulty line and every script that cannot be read, and returns the highest exit code.
 pub(super) fn run(arguments: &Arguments) -> u8 {
-    let language = language(&CompletionData::default());
+    let language = Tool::Console.language(&CompletionData::default());
     let mut verdicts = Vec::new();
     if arguments.has_script() {
         verdicts.push(check_session_input(arguments, &language));

@@ -268,6 +268,10 @@ impl<S: Stage> Console for Player<S> {
                     self.before_next_command().any(|at| shows_failure(self.line_at(at), line));
                 Protection::assume_directories(!expects_failure);
             }
+            if self.pause_line == Some(self.next) {
+                self.evaluation.stopped_at = self.pause_line;
+                return Input::Ended;
+            }
             let command = Command::typed(self.next, tool, line);
             let is_deletion = self.is_deletion(self.last_command);
             self.journal.log().begin_command(Command { source, is_deletion, ..command });

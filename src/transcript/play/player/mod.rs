@@ -63,14 +63,17 @@ pub struct Player<S> {
     /// The comparison of the output so far.
     pub(crate) evaluation: Evaluation,
     pub(crate) stop_rule: StopRule,
+    /// The line number of the command before which the run is to pause for good, so that a person can take over.
+    pub(super) pause_line: Option<usize>,
     journal: Journal,
     /// The environment that runs the directives.
     pub stage: S,
 }
 
 /// Whether the tools treat the player as a program or as a human at a terminal.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum PlayedAs {
+    #[default]
     Program,
     /// A human at a terminal with line editing, who gets fewer prompts, more hints, and the labels of keys.
     Person,
@@ -121,6 +124,7 @@ impl<S: Stage> Player<S> {
             options: SessionOptions::default(),
             evaluation: Evaluation::new(&parsed_lines, form, strictness),
             stop_rule: StopRule::Never,
+            pause_line: None,
             parsed_lines,
             journal: Journal::default(),
             stage,
@@ -217,6 +221,11 @@ impl<S: Stage> Player<S> {
     /// Returns whether the session was waiting for a command when the turn's lines ran out, and so could go on.
     pub(super) fn is_waiting(&self) -> bool {
         self.exhausted_at.is_some() && !self.rest().iter().any(|line| is_goodbye(line))
+    }
+
+    /// Returns whether the run has reached the command of `pause_line`.
+    pub(super) fn is_paused(&self) -> bool {
+        self.pause_line.is_some() && self.evaluation.stopped_at == self.pause_line
     }
 
     /// Returns whether the file is a page that does not show the goodbye in this turn.

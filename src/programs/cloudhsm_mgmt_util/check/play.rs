@@ -1,0 +1,146 @@
+//! Plays one file of `check`, once or several times, unless a rule refuses the file before it runs.
+
+use files::{AccessLog, UnusualSpace};
+
+use super::CheckArguments;
+use super::verdict::{self, Mode};
+use crate::console;
+use crate::programs::cloudhsm_mgmt_util::batch::Worker;
+use crate::programs::cloudhsm_mgmt_util::hsms::Hsms;
+use crate::programs::cloudhsm_mgmt_util::record::{Recording, reject_passwords};
+use crate::programs::cloudhsm_mgmt_util::text_file::TextFile;
+use crate::testbed::Testbed;
+use crate::transcript::{
+    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
+};
+
+impl CheckArguments {
+    /// Replays a transcript or a page. With `--update`, also records a script, which turns it into a transcript.
+    pub(super) fn play(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        worker: &Worker,
+    ) -> Result<Playback, Vec<Finding>> {
+        let played = match (&file.runbook, file.saved.kind()) {
+            (Some(runbook), _) => {
+                let prepared = runbook.prepare(&self.values, hsms.kind())?;
+                if hsms.has_safety_stops()
+                    && let Some(error) = runbook.deletion_below_lost_step(&self.values, hsms.kind())
+                {
+                    return Err(vec![error]);
+                }
+                self.refuse_warnings(hsms, file)?;
+                if !runbook.has_sessions() {
+                    return Ok(Playback::default());
+                }
+
+                // Unless the file has the comment by which `record` notes skipped prompts, it may have been copied from
+                // a person's terminal. Testing that takes a second play, and so a new cluster.
+                let may_replay_as_person = !runbook.is_recording() && !self.hsms.is_configured();
+                if may_replay_as_person {
+                    self.replay_as_program_or_person(hsms, file, &prepared, worker)
+                } else {
+                    self.replay(hsms, file, &prepared, PlayedAs::Program, worker)
+                }
+            }
+            (None, Kind::Script) if self.update => {
+                refuse_conflicts(&file.saved.text)?;
+                reject_passwords(&self.hsms, file)?;
+                self.refuse_warnings(hsms, file)?;
+                let setup = self.hsms.setup.as_deref();
+                let recording =
+                    Recording { script: file, setup, directives: &[], destination: file.directory() };
+                recording.run(hsms, worker, self.stop_rule())
+            }
+            (None, Kind::Script) => Err(FindingKind::Script.into()),
+            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
+        };
+
+        played.map_err(|error| {
+            // If a directive has failed, the file has run only up to that line. Later files may rely on the rest, so on
+            // a cluster that keeps its changes, the whole run stops.
+            let stops = matches!(error.kind, FindingKind::Directive { .. })
+                && hsms.has_safety_stops()
+                && !self.accept_failures;
+            let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
+            let has_run_partly =
+                matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
+            let note = (has_run_partly && self.update && hsms.is_lasting())
+                .then(|| FindingKind::RanOnLastingCluster.into());
+            [error].into_iter().chain(stop).chain(note).collect()
+        })
+    }
+
+    /// Plays a file whose session may have been driven by a program or typed by a person. The tools print different
+    /// prompts and hints for each.
+    ///
+    /// The first play is as a program. If it does not confirm all of the file's lines and has used no pipe or device,
+    /// the file is played again as a person, on a new cluster. The play that confirms more lines is returned, or the
+    /// first play if they are equal.
+    fn replay_as_program_or_person(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        prepared: &Prepared<'_>,
+        worker: &Worker,
+    ) -> Result<Playback, Finding> {
+        let accesses = AccessLog::start();
+        let played = self.replay(hsms, file, prepared, PlayedAs::Program, worker)?;
+        // A pipe cannot be read twice.
+        if played.mismatch_count() == 0 || played.has_used_stream || accesses.take().has_stream {
+            return Ok(played);
+        }
+        match console::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
+            (Ok(again), _) if again.mismatch_count() < played.mismatch_count() => Ok(again),
+            (Ok(_) | Err(_), _) => Ok(played),
+        }
+    }
+
+    fn replay(
+        &self,
+        hsms: &Hsms,
+        file: &TextFile,
+        prepared: &Prepared<'_>,
+        played_as: PlayedAs,
+        worker: &Worker,
+    ) -> Result<Playback, Finding> {
+        let on_warning =
+            if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
+        let play =
+            |testbed: &Testbed| prepared.replay(testbed, played_as, self.stop_rule(), on_warning, None);
+        if self.update {
+            hsms.run_to_save(file, worker, play)
+        } else {
+            hsms.run(file, worker, |testbed| play(testbed))
+        }
+    }
+
+    fn stop_rule(&self) -> StopRule {
+        match self.mode() {
+            Mode::Check => StopRule::AtDifference,
+            Mode::Update => StopRule::AtNewFailure,
+            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
+        }
+    }
+
+    /// Returns the warnings about a page that are known before it runs.
+    pub(super) fn warnings(&self, hsms: &Hsms, file: &TextFile) -> Vec<Finding> {
+        let Some(runbook) = &file.runbook else { return Vec::new() };
+        let deletions =
+            if hsms.is_lasting() { runbook.deletions(&self.values, hsms.kind()) } else { Vec::new() };
+        runbook.warnings(&deletions)
+    }
+
+    /// Under `--strict`, fails if the file has a warning that is known before it runs.
+    fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
+        if !self.strict {
+            return Ok(());
+        }
+        let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
+        let mut warnings: Vec<Finding> =
+            spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
+        warnings.extend(self.warnings(hsms, file));
+        if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
+    }
+}

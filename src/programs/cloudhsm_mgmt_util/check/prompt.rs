@@ -1,0 +1,159 @@
+//! `check --prompt`: after a file's check, plays the file again up to a command, and lets a person take over there.
+//!
+//! The second play runs on a new test cluster, with a scratch directory of its own. It runs on the main thread, because
+//! the line editor needs the signals that the kernel sends to that thread.
+
+use std::cell::Cell;
+use std::num::NonZero;
+use std::sync::Arc;
+
+use super::CheckArguments;
+use super::case::Case;
+use super::verdict::Verdict;
+use crate::console;
+use crate::programs::cloudhsm_mgmt_util::batch::Worker;
+use crate::programs::cloudhsm_mgmt_util::hsms::Hsms;
+use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_regular};
+use crate::programs::error::{ProgramError, PromptError};
+use crate::programs::handover::Handover;
+use crate::programs::options::TerminalArguments;
+use crate::sanitize::shell_argument;
+use crate::testbed::ToolSession;
+use crate::transcript::{Finding, OnWarning, Pause, StopRule};
+
+const TEMPORARY: &str =
+    "note: this is a new test cluster; it is discarded when you quit, with any file that a command writes";
+
+/// A valid use of `--prompt`.
+pub(super) struct PromptRequest {
+    handover: Handover,
+    /// `None` if the file is unreadable, which its check reports.
+    file: Option<TextFile>,
+    /// The line of the command that `--prompt=LINE` has chosen.
+    chosen_line: Option<usize>,
+}
+
+/// The reason why no prompt is shown after the check.
+#[derive(Debug, thiserror::Error)]
+enum NoPrompt {
+    #[error("the file cannot be played")]
+    Invalid,
+    #[error("no command differs; --prompt=LINE chooses one")]
+    NoDifference,
+    #[error("the file uses a pipe or a device above line {0}, which cannot be repeated")]
+    Unrepeatable(usize),
+    #[error("no session reaches the command in line {0}")]
+    Unreached(usize),
+    #[error("the second play has ended early: {}", .0.kind)]
+    EndedEarly(Finding),
+}
+
+impl PromptRequest {
+    /// Checks the use of the option, whose value is `line`. Call this before anything runs.
+    pub(super) fn new(
+        arguments: &CheckArguments,
+        line: Option<NonZero<usize>>,
+    ) -> Result<Self, ProgramError> {
+        if arguments.hsms.is_configured() {
+            let configs: Vec<_> = arguments.hsms.config.iter().map(shell_argument).collect();
+            return Err(PromptError::ConfiguredCluster(configs.join(" ")).into());
+        }
+        let path = match arguments.transcripts.as_slice() {
+            // A missing file is left to the check, which names it.
+            [path] if is_regular(path) || !path.exists() => path,
+            _ => return Err(PromptError::NotOneFile.into()),
+        };
+
+        let file = TextFile::peek(path);
+        let chosen_line = match (&file, line) {
+            (Some(file), Some(line)) => command_of_line(file, line.get())?,
+            _ => None,
+        };
+        Ok(Self { handover: Handover::new(TerminalArguments::default())?, file, chosen_line })
+    }
+
+    /// Shows the prompt, or says why there is none. `case` is the result of the check, and `values` has the arguments
+    /// of `--var`.
+    pub(super) fn run(&self, hsms: &Hsms, case: &Case, values: &[String]) {
+        let worker = Arc::new(Worker::default());
+        // Commands may have written keys into the scratch directory.
+        let exiting_worker = Arc::clone(&worker);
+        console::before_exit_by_signal(move || exiting_worker.delete_scratch());
+
+        // The check has already reported whatever the file's sessions report.
+        let (result, _) = console::capture_reports(|| self.play_again(hsms, case, values, &worker));
+        worker.delete_scratch();
+        if let Err(reason) = result {
+            console::report(&format!("{}: no prompt, because {reason}", case.name));
+        }
+    }
+
+    fn play_again(
+        &self,
+        hsms: &Hsms,
+        case: &Case,
+        values: &[String],
+        worker: &Worker,
+    ) -> Result<(), NoPrompt> {
+        let file = self.file.as_ref().ok_or(NoPrompt::Invalid)?;
+        let runbook = file.runbook.as_ref().ok_or(NoPrompt::Invalid)?;
+        let prepared = runbook.prepare(values, hsms.kind()).map_err(|_| NoPrompt::Invalid)?;
+        let line = self.chosen_line.or(case.first_play.differing_line).ok_or(NoPrompt::NoDifference)?;
+        if !case.first_play.is_repeatable_until(line) {
+            return Err(NoPrompt::Unrepeatable(line));
+        }
+
+        let has_prompted = Cell::new(false);
+        let played = hsms.run(file, worker, |testbed| {
+            let take_over = |session: ToolSession<'_>, target| {
+                has_prompted.set(true);
+                console::without_capture(|| {
+                    console::report(&format!(
+                        "{}:{line}: stopped before this command\n{TEMPORARY}",
+                        file.name
+                    ));
+                    self.handover.run(session, target, testbed, None, |_| None);
+                });
+            };
+            let pause = Some(Pause { line, take_over: &take_over });
+            prepared.replay(testbed, case.first_play.played_as, StopRule::Never, OnWarning::Continue, pause)
+        });
+        match played {
+            _ if has_prompted.get() => Ok(()),
+            Ok(_) => Err(NoPrompt::Unreached(line)),
+            Err(finding) => Err(NoPrompt::EndedEarly(finding)),
+        }
+    }
+}
+
+/// Returns the line of the last command that begins at or above `line`. Returns `None` if the file is neither a
+/// transcript nor a page, which its check reports.
+fn command_of_line(file: &TextFile, line: usize) -> Result<Option<usize>, PromptError> {
+    let Some(runbook) = &file.runbook else { return Ok(None) };
+    let name = file.name.clone();
+    if line > runbook.line_count() {
+        return Err(PromptError::BeyondFile { name, line, last: runbook.line_count() });
+    }
+    runbook.command_at_or_above(line).map(Some).ok_or(PromptError::AboveFirstCommand { name, line })
+}
+
+/// On a terminal, suggests `--prompt` for the first file that differs. The hint does not repeat the command line, in
+/// which `--var` may have a password.
+pub(super) fn suggest(arguments: &CheckArguments, cases: &[Case]) {
+    if arguments.hsms.is_configured() || !console::is_at_terminal() || console::are_hints_off() {
+        return;
+    }
+    let has_prompt = |case: &&Case| {
+        matches!(case.verdict, Verdict::Differs | Verdict::NotUpdated) && case.first_play.can_prompt
+    };
+    let Some(case) = cases.iter().find(has_prompt) else { return };
+
+    let alone =
+        if cases.len() > 1 || !arguments.transcripts.iter().all(|it| is_regular(it)) { " alone" } else { "" };
+    let without =
+        if arguments.update || arguments.junit.is_some() { ", without --update or --junit" } else { "" };
+    console::report(&format!(
+        "hint: to look around before the command that differs, check {}{alone}{without}, and add --prompt",
+        case.name
+    ));
+}

@@ -1,0 +1,141 @@
+//! Passes an open session from its script to a person, for `--prompt` of the console and of `check`.
+//!
+//! The session keeps its connections, its login and its selected server. It gets a terminal in place of its console,
+//! and loses whatever has answered for the script, such as `--yes`.
+
+use std::path::Path;
+use std::rc::Rc;
+
+use super::error::{ProgramError, PromptError};
+use super::options::TerminalArguments;
+use super::session_setup::SessionSetup;
+use crate::command::CompletionData;
+use crate::console::{self, CarryOver, Console, Terminal, TerminalMode, Verbosity};
+use crate::shell::Tool;
+use crate::testbed::{Driver, Piped, SessionOptions, Target, Testbed, ToolSession, log_in_by_pin};
+
+/// A request for a prompt, in a program that has a terminal for it.
+pub(super) struct Handover(TerminalArguments);
+
+impl Handover {
+    /// Fails if no prompt could be shown. Call this before anything runs.
+    pub(super) fn new(arguments: TerminalArguments) -> Result<Self, ProgramError> {
+        if !console::is_at_terminal() {
+            return Err(PromptError::NoTerminal.into());
+        }
+        TerminalMode::from_env()?;
+        Ok(Self(arguments))
+    }
+
+    /// Lets the person continue `session` until the prompt ends, and disconnects. An error is only reported, because
+    /// the exit code is that of the script.
+    ///
+    /// `config` is the configuration file, if there is one. A typed directive, such as `#! clone 1`, may start another
+    /// session. `on_started` is called with each such session, and its result is ignored.
+    pub(super) fn run(
+        &self,
+        session: ToolSession<'_>,
+        target: Target,
+        testbed: &Rc<Testbed>,
+        config: Option<&Path>,
+        on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+    ) {
+        let (tool, _) = target;
+        let setup = SessionSetup {
+            own_tool: tool,
+            driver: Driver::Person,
+            verbosity: Verbosity::Normal,
+            config,
+            carry_over: CarryOver::default(),
+            completion: CompletionData::default(),
+        };
+        if let Err(error) = self.run_sessions(session, target, testbed, &setup, on_started) {
+            console::warn(Tool::Console.name(), &[error]);
+        }
+    }
+
+    fn run_sessions(
+        &self,
+        mut session: ToolSession<'_>,
+        target: Target,
+        testbed: &Rc<Testbed>,
+        setup: &SessionSetup<'_>,
+        mut on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+    ) -> Result<(), ProgramError> {
+        let (tool, _) = target;
+        testbed.end_scripts();
+        let options = testbed.options(SessionOptions::default());
+        drop_script_settings(&mut session, options);
+        setup.prepare(&mut session, testbed)?;
+
+        let (terminal, _modes_guard) = self.open_terminal(tool, testbed, &setup.completion)?.leak();
+        let piped = Piped::take_over(terminal, target, Rc::clone(testbed));
+        let script_console = session.replace_console(terminal);
+        piped.run_commands(session.shell(), tool, options);
+
+        // The closed session gives the terminal back, for the sessions that typed directives ask for.
+        let terminal = session.replace_console(script_console);
+        if piped.resume_after_take_over(terminal) {
+            piped.run_sessions(
+                terminal,
+                SessionOptions::default(),
+                |terminal, testbed, target, options| {
+                    setup.start(testbed, target, terminal, options, |mut session| {
+                        on_started(&mut session);
+                        Ok(piped.run_commands(session.shell(), tool, options))
+                    })
+                },
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Opens the terminal as the tool's own program does, and prints the notes that stand above the prompt.
+    fn open_terminal(
+        &self,
+        tool: Tool,
+        testbed: &Testbed,
+        completion: &CompletionData,
+    ) -> Result<Terminal, ProgramError> {
+        let history = self.0.history(tool.name());
+        let interrupt = testbed.environment.interrupt.clone();
+        let mut terminal = Terminal::open(tool.language(completion), interrupt, history.as_deref())?;
+        if let Some(mode) = self.0.terminal {
+            terminal.set_mode(mode);
+        }
+
+        // A line that was typed ahead may rely on a script that has failed since, and `deleteUser` asks for no
+        // confirmation.
+        if terminal.discard_input() {
+            // The kernel has echoed that input, whose last line may be incomplete.
+            terminal.print("\n");
+            terminal.warn("note: what was typed before this prompt was discarded");
+        }
+        if testbed.arguments().allow_unreachable {
+            terminal.warn("note: --allow-unreachable stays in effect at this prompt");
+        }
+        terminal.expect_pastes(tool.is_pasted_command());
+        Ok(terminal)
+    }
+}
+
+/// Makes a session forget the settings with which it has answered for its script. `options` are those of the person.
+fn drop_script_settings(session: &mut ToolSession<'_>, options: SessionOptions) {
+    match session {
+        ToolSession::Console(session) => {
+            session.caution = options.caution;
+            session.on_refusal = options.on_refusal;
+            session.asks_despite_ignore = false;
+        }
+        ToolSession::Keys(_) => {}
+        ToolSession::Cli(session) => {
+            // A Markdown page's single command, such as `cloudhsm-cli key list`, logs in with the page's variables at
+            // every line. That would override a typed login, so the variables are used only once more.
+            if !session.variables.is_empty() {
+                log_in_by_pin(session);
+                session.variables.clear();
+            }
+            session.takes_pin = false;
+        }
+    }
+}
