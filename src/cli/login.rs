@@ -10,6 +10,7 @@ use super::session::Session;
 use super::token_file;
 use super::{Command, password};
 use crate::common::{nearest_to_lockout, tries_left};
+use crate::console;
 use crate::outcome::Effect;
 use crate::sanitize::shown;
 use crate::signing::cli_file::DigestFile;
@@ -100,6 +101,7 @@ impl Login {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.connect()?;
         let pin = self.pin().filter(|_| session.takes_pin);
+        let variables = pin.is_some().then_some("CLOUDHSM_PIN");
         let password = password::current(session, self.password.or(pin))?;
         let signed = match self.second_factor {
             None => None,
@@ -110,7 +112,7 @@ impl Login {
             }
         };
         session.result.record_user_effect(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
-        log_in(session, self.role.user_type(), &self.username, password, signed)?;
+        log_in(session, self.role.user_type(), &self.username, password, signed, variables)?;
         success(User::new(&self.username, self.role.user_type()))
     }
 }
@@ -153,7 +155,10 @@ impl Session<'_> {
             return Ok(());
         };
         self.choose(cluster)?;
-        self.log_in_by(&role, &Secret::new(pin))
+        // A Markdown page shows the variables that it sets, whereas those of the environment are easily forgotten.
+        let names =
+            self.variables.is_empty().then(|| format!("{prefix}CLOUDHSM_ROLE and {prefix}CLOUDHSM_PIN"));
+        self.log_in_from(&role, &Secret::new(pin), names.as_deref())
     }
 
     /// Logs in for a single command, with the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
@@ -162,23 +167,29 @@ impl Session<'_> {
     ///
     /// Fails if the values are malformed, or if the login fails.
     pub fn log_in_by(&mut self, role: &str, pin: &Secret) -> Result<(), CliError> {
+        self.log_in_from(role, pin, None)
+    }
+
+    fn log_in_from(&mut self, role: &str, pin: &Secret, variables: Option<&str>) -> Result<(), CliError> {
         let role = Role::from_str(role, false)
             .map_err(|_| CliError(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;
         let Some((name, password)) = pin.expose().split_once(':') else {
             return Err(CliError::new("CLOUDHSM_PIN must be <user>:<password>"));
         };
         self.connect()?;
-        log_in(self, role.user_type(), name, Secret::new(password.to_owned()), None)
+        log_in(self, role.user_type(), name, Secret::new(password.to_owned()), None, variables)
     }
 }
 
-/// Logs in on all HSMs of the selected cluster, replacing an earlier login.
+/// Logs in on all HSMs of the selected cluster, replacing an earlier login. If the credentials come from environment
+/// variables, `variables` has their names, which are reported after a refusal.
 pub(super) fn log_in(
     session: &mut Session<'_>,
     user_type: UserType,
     name: &str,
     password: Secret,
     second_factor: Option<SignedDigests>,
+    variables: Option<&str>,
 ) -> Result<(), CliError> {
     // No user has an empty password. Sending one would only add a failed login toward the user's lockout.
     if password.expose().is_empty() {
@@ -186,6 +197,9 @@ pub(super) fn log_in(
     }
     let login = session::Login { user_type, name: name.to_owned(), password, second_factor };
     let logged_in = session.wait(async |cluster| cluster.log_in(login).await);
+    if let (Err(Error::Refused(_)), Some(variables)) = (&logged_in, variables) {
+        console::report(&format!("The credentials of the refused login come from {variables}"));
+    }
     if let Err(Error::Refused(Refusal::LoginFailure)) = logged_in {
         advise_of_lockout(session, user_type, name);
     }

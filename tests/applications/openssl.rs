@@ -88,7 +88,7 @@ fn puts_the_reason_for_a_failure_on_the_error_queue(interface: &str) {
         new_key P-256
         for key in rsa P-256; do
             request() { hsm req -new -key $key.pem -subj /CN=web; }
-            CLOUDHSM_PIN=app:incorrect fails_with 'login failed:.*cannot log in as app' request
+            CLOUDHSM_PIN=app:incorrect fails_with 'login failed:.*cannot log in as app.*come from CLOUDHSM_PIN' request
             CLOUDHSM_PIN=app fails_with 'not configured:.*CLOUDHSM_PIN must be set' request
             (unset CLOUDHSM_PIN && fails_with 'not configured:.*CLOUDHSM_PIN must be set' request)
             CLOUDHSM_CONFIG_FILENAME=absent.cfg fails_with 'not configured:.*absent.cfg' request

@@ -13,8 +13,8 @@ use crate::setup::SetupError;
 pub(crate) enum OperationError {
     #[error(transparent)]
     Setup(#[from] Arc<SetupError>),
-    #[error("cannot log in as {user}: {source}")]
-    Login { user: String, source: client::Error },
+    #[error("cannot log in as {user}: {source}{}", origin_if_refused(.source, .pin_variable))]
+    Login { user: String, pin_variable: &'static str, source: client::Error },
     #[error(
         "{user} has no private key with the public key in this file: key {handle} was deleted, is not shared with this \
          user, or belongs to another cluster"
@@ -67,4 +67,14 @@ impl Reason {
         (Self::Unsupported, c"operation not supported"),
         (Self::Internal, c"internal error"),
     ];
+}
+
+/// Returns the end of the message about a failed login. If the HSMs have refused the login, it names the variable, which
+/// may be outdated, and which the command line does not show.
+fn origin_if_refused(error: &client::Error, pin_variable: &str) -> String {
+    if matches!(error, client::Error::Refused(_)) {
+        format!("; the credentials come from {pin_variable}")
+    } else {
+        String::new()
+    }
 }

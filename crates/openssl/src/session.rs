@@ -145,7 +145,7 @@ impl Session {
     }
 
     fn log_in(&self) -> Result<(), OperationError> {
-        let Setup { user, password, .. } = &*self.setup;
+        let Setup { user, password, pin_variable, .. } = &*self.setup;
         let mut is_pin_rejected = lock(&self.is_pin_rejected);
         if self.client.is_logged_in() {
             return Ok(());
@@ -156,7 +156,7 @@ impl Session {
             self.client.log_in(user, password)
         };
         *is_pin_rejected = matches!(result, Err(client::Error::Refused(Refusal::LoginFailure)));
-        result.map_err(|source| OperationError::Login { user: user.clone(), source })
+        result.map_err(|source| OperationError::Login { user: user.clone(), pin_variable, source })
     }
 }
 

@@ -33,6 +33,8 @@ pub(crate) struct Setup {
     pub(crate) settings: Settings,
     pub(crate) user: String,
     pub(crate) password: Zeroizing<String>,
+    /// The environment variable from which the user and the password come.
+    pub(crate) pin_variable: &'static str,
 }
 
 /// The reason why the library cannot log in anywhere.
@@ -67,10 +69,18 @@ impl Setup {
         let config = config::load(&path)?;
         let cluster = config.clusters().next().ok_or(SetupError::NoCluster(path))?;
         let settings = config::settings(cluster)?;
-        let pin = interface.pin_variables().iter().find_map(|name| env::var(name).ok());
-        let pin = Zeroizing::new(pin.ok_or(SetupError::Pin)?);
+        let pin = interface
+            .pin_variables()
+            .iter()
+            .find_map(|name| Some((*name, Zeroizing::new(env::var(name).ok()?))));
+        let (pin_variable, pin) = pin.ok_or(SetupError::Pin)?;
         let (user, password) = pin.split_once(':').ok_or(SetupError::Pin)?;
-        Ok(Self { settings, user: user.to_owned(), password: Zeroizing::new(password.to_owned()) })
+        Ok(Self {
+            settings,
+            user: user.to_owned(),
+            password: Zeroizing::new(password.to_owned()),
+            pin_variable,
+        })
     }
 }
 

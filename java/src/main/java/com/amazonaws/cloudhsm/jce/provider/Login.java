@@ -38,9 +38,24 @@ final class Login {
     String user = Cluster.setting("HSM_USER");
     String password = Cluster.setting("HSM_PASSWORD");
     if (user != null && password != null) {
-      logIn(user, password.toCharArray());
+      try {
+        logIn(user, password.toCharArray());
+      } catch (LoginException e) {
+        // Programs compare the message with AWS's, so the settings are named in the stack trace.
+        e.addSuppressed(
+            new LoginException(
+                "The credentials come from %s and %s"
+                    .formatted(describe("HSM_USER"), describe("HSM_PASSWORD"))));
+        throw e;
+      }
       implicit = true;
     }
+  }
+
+  /** Says where a setting that has a value comes from. */
+  private static String describe(String setting) {
+    boolean isProperty = System.getProperty(setting) != null;
+    return (isProperty ? "the system property " : "the environment variable ") + setting;
   }
 
   synchronized void logIn(CallbackHandler handler) throws LoginException {

@@ -114,9 +114,15 @@ class ProviderTest {
         providerWith(Map.of("HSM_USER", "app", "HSM_PASSWORD", "password1"));
     assertNotNull(generateAes(provider));
     assertThrows(IllegalStateException.class, () -> logIn(provider));
-    assertThrows(
-        FailedLoginException.class,
-        () -> providerWith(Map.of("HSM_USER", "app", "HSM_PASSWORD", "password2")));
+    FailedLoginException refused =
+        assertThrows(
+            FailedLoginException.class,
+            () -> providerWith(Map.of("HSM_USER", "app", "HSM_PASSWORD", "password2")));
+    assertTrue(refused.getMessage().endsWith(": Incorrect authentication credentials."));
+    assertEquals(
+        "The credentials come from the system property HSM_USER and the system property"
+            + " HSM_PASSWORD",
+        refused.getSuppressed()[0].getMessage());
     Executable missing = () -> providerWith(Map.of("CLOUDHSM_CONFIG_FILENAME", "/missing.cfg"));
     assertTrue(
         assertThrows(ProviderInitializationException.class, missing)
