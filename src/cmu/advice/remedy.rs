@@ -81,7 +81,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         // Whatever has replaced the store may have replaced the log too, so the hint names that cause itself.
         R::StoreFailure => Line(
             "The HSM's log has the cause, unless the HSM's files were deleted or replaced while it ran. In that case, \
-             restart the whole cluster as the manual's hsmd.md describes",
+             a restart discards the latest users and keys, so first rescue them as the manual's repairs.md describes",
         ),
 
         R::UserExists

@@ -20,7 +20,7 @@ use monitoring::notify;
 
 use super::detach;
 use super::store_watch::StoreWatch;
-use super::taken_address::LIST_DAEMONS;
+use super::taken_address::{LIST_DAEMONS, RESCUE_FIRST};
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -51,8 +51,8 @@ pub(super) enum DaemonError {
     #[error("{directory}: {1}", directory = .0.display())]
     Hsm(PathBuf, RunError),
     #[error(
-        "{directory}: cannot listen on {1}: Address already in use; if another cluster runs there, stop it, or create this one \
-         with other addresses (`hsmd cluster init --net`); {LIST_DAEMONS}",
+        "{directory}: cannot listen on {1}: Address already in use. {RESCUE_FIRST}. Otherwise, if another cluster \
+         runs there, stop it, or create this one with other addresses (`hsmd cluster init --net`); {LIST_DAEMONS}",
         directory = .0.display()
     )]
     AddressInUse(PathBuf, SocketAddr),

@@ -27,7 +27,7 @@ use service::run::ServiceError;
 use super::daemon::DaemonError;
 use super::running::ControlError;
 use super::script::ScriptDefect;
-use super::taken_address::LIST_DAEMONS;
+use super::taken_address::{LIST_DAEMONS, RESCUE_FIRST};
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
 
@@ -45,12 +45,14 @@ pub(super) enum HsmdError {
     NoBackup,
     #[error(
         "{}: not restored, because the cluster there may have later keys, audit logs and the CA's private key\n\
+         {RESCUE_FIRST}.\n\
          To replace that cluster, stop it with `{stop_command}`, and then run:\n{commands}",
         dir.display()
     )]
     ClusterInTheWay { dir: PathBuf, stop_command: String, commands: String },
     #[error(
         "{address} is in use, perhaps by the cluster of this backup; {LIST_DAEMONS}\n\
+         {RESCUE_FIRST}.\n\
          To replace that cluster, stop it first. To run both, create a clone instead:\n  {clone_command}"
     )]
     BackupAddressInUse { address: SocketAddr, clone_command: String },

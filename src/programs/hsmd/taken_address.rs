@@ -17,6 +17,11 @@ use crate::console::report;
 /// The advice for an address that stays taken.
 pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";
 
+/// The warning that must precede any advice to stop an HSM whose files may have been replaced.
+pub(super) const RESCUE_FIRST: &str = "If an HSM's files were replaced while it ran, its latest users and keys may exist \
+    only in its process, and end with it; to rescue them first, see \"Deleted and replaced stores\" in the manual's \
+    repairs.md";
+
 /// How long a command waits for all its addresses together.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -47,9 +52,7 @@ pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
     let names: Vec<_> = doubtful.map(|hsm| hsm.to_string_lossy()).collect();
     if !names.is_empty() {
         report(&format!(
-            "hsmd: warning: {}: stopped, but the address is in use, perhaps by another cluster. If an HSM's files were \
-             replaced while it ran, its latest users and keys may exist only in its process; to rescue them while \
-             that process runs, see \"Deleted and replaced stores\" in the manual's hsmd.md",
+            "hsmd: warning: {}: stopped, but the address is in use, perhaps by another cluster. {RESCUE_FIRST}",
             names.join(", ")
         ));
     }

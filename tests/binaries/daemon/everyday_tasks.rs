@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::cluster::Cluster;
 use testutils::needs;
 
 use super::clone::beside;
@@ -16,15 +16,18 @@ fn the_commands_of_the_table_work_in_their_order() {
     let table = between(&readme, "| Task | Commands |", "\n\n");
     let commands = table.split('`').skip(1).step_by(2).filter_map(|span| match span.split(' ').next()? {
         "hsmd" | "mv" => Some(format!("{span}\n")),
-        "cloudhsm_mgmt_util" => Some(format!("{span} -c 'loginHSM CO admin {CO_PASSWORD}' -c compareHSM\n")),
+        "cloudhsm_mgmt_util" => Some(format!("{span} -c 'loginHSM CO admin password1' -c compareHSM\n")),
         "key_mgmt_util" => Some(format!("{span} << END\n")),
         "loginHSM" => Some(format!("{span}\nalicepw1\ngenSymKey -t 31 -s 32 -l a\nEND\n")),
         _ => None,
     });
+    // The table needs the users that the README's session above it creates.
+    let session = between(&readme, "```console cluster\n", "```");
+    let typed: Vec<_> = session.lines().filter_map(|line| line.strip_prefix("aws-cloudhsm>")).collect();
+    let typed = typed.join("\n");
     let script = format!(
         "PATH=$PATH:/usr/sbin; ip link set lo up; hsmd cluster init DIR --nodes 2; hsmd start DIR
-         cloudhsm_mgmt_util DIR --yes -c 'loginHSM PRECO admin password' \
-             -c 'changePswd PRECO admin {CO_PASSWORD}' -c 'createUser CU alice alicepw1'
+         printf '%s\\n' '{typed}' | cloudhsm_mgmt_util DIR --yes
          {}
          for cluster in DIR COPY CLONE; do hsmd status $cluster; hsmd stop $cluster; done",
         commands.collect::<String>()

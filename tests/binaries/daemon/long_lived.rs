@@ -33,7 +33,7 @@ fn an_expired_cluster_and_its_backup_are_renewed_with_their_keys() {
             let directory = expired.path("");
             let error = run(&mut hsmd(&["run", utf8(&directory)]), "").with_code(1).stderr;
             let heading = format!("\n## {}\n", between(&error, "has expired; see \"", "\""));
-            assert!(include_str!("../../../docs/hsms/hsmd.md").contains(&heading), "{error}");
+            assert!(include_str!("../../../docs/hsms/repairs.md").contains(&heading), "{error}");
 
             // A wrong key must not become the CA's.
             let before = fs::read(expired.path("hsm0/customerCA.crt")).unwrap();

@@ -63,7 +63,7 @@ fn the_steps_that_the_warning_names_rescue_a_later_user_and_key() {
     put_snapshot_back(&cluster, "hsm0");
 
     let warning = beside(&cluster, "hsmd stop cluster").with_code(0).stderr;
-    let manual = fs::read_to_string("docs/hsms/hsmd.md").unwrap();
+    let manual = fs::read_to_string("docs/hsms/repairs.md").unwrap();
     let steps = between(&manual, &format!("## {}\n", between(&warning, "\"", "\"")), "\n## ");
     let (before_kill, _) = steps.split_once("`kill").unwrap();
     let follow = |start: &str, number: &str| {
@@ -80,4 +80,26 @@ fn the_steps_that_the_warning_names_rescue_a_later_user_and_key() {
 
     beside(&cluster, "mv cluster old; hsmd restore cluster FILE; hsmd start cluster").with_code(0);
     beside(&cluster, &format!("{as_dave} getKeyInfo -k 6")).with_code(0);
+}
+
+#[test]
+fn advice_to_stop_a_cluster_first_names_the_loss_and_the_rescue() {
+    let cluster = Cluster::activated(1);
+    beside(&cluster, "cp -a cluster snapshot; hsmd backup cluster FILE").with_code(0);
+    let _daemon = cluster.run();
+    put_snapshot_back(&cluster, "hsm0");
+
+    let login = format!("cloudhsm_mgmt_util cluster -c 'loginHSM CO admin {CO_PASSWORD}'");
+    for (command, harmful) in [
+        ("hsmd start cluster", "stop it"),
+        ("hsmd restore cluster FILE", "stop it"),
+        ("hsmd restore new FILE", "stop it"),
+        (&login, "manual's"),
+    ] {
+        let log = beside(&cluster, command).with_code(1).stderr;
+
+        let (before, _) = log.split_once(harmful).unwrap();
+        assert!(before.contains("latest users and keys") && before.contains("rescue them"), "{log}");
+        assert!(log.contains("repairs.md"), "{log}");
+    }
 }

@@ -22,7 +22,7 @@ pub fn expired_dates() -> &'static str {
     }
 }
 
-/// Renews a stopped cluster's certificates with the shell function of docs/hsms/hsmd.md.
+/// Renews a stopped cluster's certificates with the shell function of docs/hsms/repairs.md.
 pub fn renew(cluster: &Path, ca_key: &Path) -> Exited {
     renew_in(&["sh"], cluster, ca_key)
 }
@@ -34,9 +34,9 @@ pub fn renew_in(shell: &[&str], cluster: &Path, ca_key: &Path) -> Exited {
     run(&mut command, "")
 }
 
-/// Returns the body of the shell function `renew` of docs/hsms/hsmd.md.
+/// Returns the body of the shell function `renew` of docs/hsms/repairs.md.
 pub fn renew_script() -> &'static str {
-    let (_, rest) = include_str!("../../../docs/hsms/hsmd.md").split_once("\nrenew() (\n").unwrap();
+    let (_, rest) = include_str!("../../../docs/hsms/repairs.md").split_once("\nrenew() (\n").unwrap();
     rest.split_once("\n)\n").unwrap().0
 }
 

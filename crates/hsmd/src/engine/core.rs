@@ -373,9 +373,9 @@ impl Core {
     fn refuse_changes_until_restart(&mut self) {
         tracing::error!(
             hsm_id = %self.hsm.identity().hsm_id,
-            "the store has been deleted or replaced, so there are no more changes until a restart: stop the whole \
-             cluster, and then start it. That discards the present users and keys; to save them first, see the \
-             manual's hsmd.md"
+            "the store has been deleted or replaced, so there are no more changes until a restart. A restart discards \
+             the present users and keys, so first rescue them as the manual's repairs.md describes. Then stop the \
+             whole cluster, and start it"
         );
         self.recovery = Some(StoreRecovery::new(self.store.clone(), None, self.jobs.clone()));
     }

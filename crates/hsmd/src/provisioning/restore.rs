@@ -57,8 +57,9 @@ pub enum RestoreError {
     #[error(transparent)]
     Init(#[from] InitError),
     #[error(
-        "{0} is in use, perhaps by the cluster of this backup; to replace that cluster, stop it first; to run both, use \
-         `hsmd cluster init DIR --from-backup FILE` with another --net or --port"
+        "{0} is in use, perhaps by the cluster of this backup; if that cluster's files were replaced while it ran, \
+         stopping it discards its latest users and keys, so first rescue them as the manual's repairs.md describes; to \
+         replace that cluster, stop it; to run both, use `hsmd cluster init DIR --from-backup FILE` with another --net or --port"
     )]
     AddressInUse(SocketAddr),
 }

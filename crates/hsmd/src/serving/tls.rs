@@ -46,7 +46,7 @@ pub enum TlsError {
 
 fn renewal_advice(error: &TrustError) -> &'static str {
     if *error == TrustError::Expired {
-        "; see \"Renew expired certificates\" in the manual's hsmd.md"
+        "; see \"Renew expired certificates\" in the manual's repairs.md"
     } else {
         ""
     }
