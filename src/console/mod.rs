@@ -47,7 +47,7 @@ pub(crate) use redaction::{
     DASHES, PASSWORD_WORDS, is_password_flag, redact_complete_line, redact_every_word, redact_unknown_words,
 };
 pub(crate) use script::{
-    CarryOver, MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source, has_reported_unusable_file,
+    CarryOver, MissingPassword, NOT_A_PASSWORD, Progress, ScriptDirectory, Source, has_reported_unusable_file,
 };
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 pub(crate) use signals::{are_signals_left_to_terminal, before_exit_by_signal};
@@ -160,6 +160,13 @@ pub trait Console {
 
     /// Returns the position of a script's last command line, counting from 1. Other consoles return `None`.
     fn last_command_line_number(&self) -> Option<usize> {
+        None
+    }
+
+    /// Returns the record of how far a script has come. Other consoles have none.
+    #[doc(hidden)]
+    #[expect(private_interfaces, reason = "only this crate's programs report the progress")]
+    fn progress(&self) -> Option<&Progress> {
         None
     }
 

@@ -10,7 +10,6 @@ use client::cluster::authenticated_users;
 use hsmd::faults::CLUSTER_VARIABLE;
 use tokio::runtime::Builder;
 
-use super::cloudhsm_mgmt_util::startup_failure;
 use super::error::ProgramError;
 use crate::cmu::AfterFailedSelection;
 use crate::command::CompletionData;
@@ -18,7 +17,7 @@ use crate::command_log::CommandLog;
 use crate::common::ACTIVATED_BY_SETUP;
 use crate::console::{self, CarryOver, Console, Verbosity};
 use crate::shell::{Tool, code};
-use crate::testbed::{Driver, Ending, PinUse, SessionOptions, Target, Testbed, ToolSession};
+use crate::testbed::{Driver, Ending, PinUse, SessionOptions, Target, Testbed, ToolSession, startup_failure};
 
 /// The settings that a program gives to each of its sessions. [`Program`](super::sessions::Program) explains them.
 pub(super) struct SessionSetup<'a> {

@@ -17,7 +17,7 @@ use super::error::ProgramError;
 use super::handover::Handover;
 use super::session_setup::SessionSetup;
 use crate::command::CompletionData;
-use crate::console::{self, CarryOver, Console, ScriptDirectory, Verbosity};
+use crate::console::{self, CarryOver, Console, Progress, ScriptDirectory, Verbosity};
 use crate::shell::{Tool, code};
 use crate::testbed::{
     Driver, Ending, Piped, ScriptEnd, SessionArguments, SessionOptions, Testbed, ToolSession,
@@ -64,7 +64,7 @@ impl Program<'_> {
         testbed.environment.arguments = self.arguments;
         testbed.environment.interrupt = self.interrupt.clone();
         testbed.environment.directory = self.script_directory;
-        let mut end_report = EndReport::new(own_tool);
+        let mut end_report = EndReport::new(own_tool, console.as_ref());
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
         let piped = Piped::attach(console.as_mut(), own_tool, testbed, driver);
@@ -103,12 +103,23 @@ impl Program<'_> {
 /// when the program ends.
 struct EndReport {
     program: &'static str,
+    /// `None` if the program prints no summary of a failed script.
+    progress: Option<Progress>,
     is_printed: bool,
 }
 
 impl EndReport {
-    fn new(own_tool: Tool) -> Self {
-        Self { program: own_tool.name(), is_printed: false }
+    /// Also arranges for the summary that is printed if a signal ends the program.
+    fn new(own_tool: Tool, console: &dyn Console) -> Self {
+        let progress = console.progress().filter(|_| own_tool != Tool::Cli).cloned();
+        if let Some(progress) = progress.clone() {
+            console::before_exit_by_signal(move || {
+                if let Some(summary) = progress.take_signal_summary() {
+                    console::report(&summary);
+                }
+            });
+        }
+        Self { program: own_tool.name(), progress, is_printed: false }
     }
 
     fn print(&mut self, result: &Result<u8, ProgramError>) {
@@ -117,6 +128,9 @@ impl EndReport {
         }
         if let Err(error) = result {
             console::report(&format!("{}: {error}", self.program));
+        }
+        if let Some(summary) = self.progress.as_ref().and_then(Progress::take_summary) {
+            console::report(&summary);
         }
     }
 }

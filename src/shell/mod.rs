@@ -145,6 +145,9 @@ pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     if is_failure(outcome) {
         // If the line was one of several pasted lines, the rest may rely on it, and must not run.
         shell.console().drop_paste();
+        if let Some(progress) = shell.console().progress() {
+            progress.fail_command();
+        }
     }
     Some(shell.take_result(outcome))
 }
@@ -184,6 +187,7 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
                 return None;
             }
 
+            count_command(shell.console());
             let outcome = shell.run_line(&line);
             // Unlike a Unix shell, the tools do not expand `~/`. If a failed command has an argument that begins with
             // `~/`, a hint says so. Passwords are masked first, or else the hint could reveal how a password begins.
@@ -201,9 +205,16 @@ fn read_and_run(shell: &mut (impl Shell + ?Sized)) -> Option<Outcome> {
             Some(outcome)
         }
         Input::Interrupted => {
+            count_command(shell.console());
             shell.skip_line();
             Some(Outcome::Failed)
         }
         Input::Ended => None,
+    }
+}
+
+fn count_command(console: &dyn Console) {
+    if let Some(progress) = console.progress() {
+        progress.begin_command();
     }
 }

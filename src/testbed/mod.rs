@@ -30,6 +30,7 @@ mod setup_session;
 mod sharing;
 mod sign;
 mod start;
+pub(crate) mod startup_failure;
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::path::PathBuf;

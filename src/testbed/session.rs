@@ -11,17 +11,17 @@
 use std::mem;
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock};
 
 use tokio::runtime::Builder;
 
-use super::{ExpectedCluster, SessionArguments, SessionOptions, Testbed, TestbedError};
+use super::{ExpectedCluster, SessionArguments, SessionOptions, Testbed, TestbedError, startup_failure};
 use crate::console::{self, Console, ScriptDirectory};
 use crate::outcome::Outcome;
 use crate::shell::{self, Shell, Tool, Unreachable};
 use crate::{cli, cmu, kmu};
-use client::cluster::{Cluster, Dial};
+use client::cluster::{Cluster, Dial, Server};
 use client::interrupt::Interrupt;
 use client::{Coverage, Settings};
 
@@ -49,6 +49,11 @@ pub(crate) struct Environment {
     pub(crate) directives: Arc<AtomicU64>,
     /// Whether the console's configuration sets `e2e_encryption.enable`, which the startup banner reports as ignored.
     pub(crate) sets_e2e: bool,
+    /// The console's configuration file, unless there are several or none.
+    pub(crate) config: Option<PathBuf>,
+    /// The explanation for the first session that has failed at startup. `check` and `record` report it if that failure
+    /// has kept a file from running.
+    pub(crate) failed_start: Arc<OnceLock<Vec<String>>>,
     /// The clusters in whose directories the configuration files lie.
     pub(crate) expected_clusters: Vec<ExpectedCluster>,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty unless the HSMs come from that file.
@@ -349,6 +354,13 @@ impl<'a> ToolSession<'a> {
         };
         for expected in &environment.expected_clusters {
             expected.warn_of_other_cluster(tool, cluster);
+        }
+        // The explanation is about unreachable servers. `key_mgmt_util` tolerates those if it reaches any server, so it
+        // has then failed for another reason, which it has printed itself.
+        if !has_started && (tool == Tool::Console || !cluster.servers().iter().any(Server::is_connected)) {
+            environment
+                .failed_start
+                .get_or_init(|| startup_failure::explain(cluster, environment.config.as_deref()));
         }
         has_started
     }

@@ -340,6 +340,12 @@ pub(crate) enum FindingKind {
          file's commands succeed, go on with any file that was not run"
     )]
     UpdateAlone,
+    /// Takes the place of `UpdateAlone` after `DeletionInLaterFile`.
+    #[error(
+        "note: next time, leave out any earlier file, as it would repeat its changes; keep the later files, or the \
+         update may save this failure, and the next check would run their deletion"
+    )]
+    UpdateFromHere,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
     #[error("note: an injected fault outlives this check; {0}")]
     StandingFault(String),

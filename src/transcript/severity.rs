@@ -142,6 +142,7 @@ impl FindingKind {
             | Self::ExpectsFailures(_)
             | Self::RanOnLastingCluster
             | Self::UpdateAlone
+            | Self::UpdateFromHere
             | Self::StandingFault(_)
             | Self::SkippedSetup => Severity::Note,
         }

@@ -116,3 +116,11 @@ fn a_syntax_check_asks_a_person_nothing() {
     start(&format!("tool --syntax-check {LOGIN}")).wait_for("code 0.");
     start("tool --syntax-check").wait_for("code 2.");
 }
+
+#[test]
+fn a_persons_session_gets_no_summary_of_its_failures() {
+    let mut session = start("tool | cat");
+    session.wait_for("help lists the commands.\r\n");
+    session.send("listUsers\rnonsense\rquit\r");
+    assert!(!session.wait_for("code 0.").contains("commands failed"));
+}

@@ -24,7 +24,7 @@ const LAYERS: &[Layer] = &[
     Layer { name: "generate", uses: "" },
     Layer { name: "arguments", uses: "" },
     Layer { name: "signing", uses: "" },
-    Layer { name: "console", uses: "sanitize" },
+    Layer { name: "console", uses: "plural sanitize" },
     Layer { name: "command_log", uses: "console outcome" },
     Layer { name: "session", uses: "command_log console outcome waiting" },
     Layer { name: "command", uses: "console" },
@@ -35,7 +35,7 @@ const LAYERS: &[Layer] = &[
     Layer { name: "kmu", uses: "command common console sanitize outcome session signing" },
     Layer { name: "cli", uses: "common console sanitize outcome signing successor waiting" },
     Layer { name: "shell", uses: "cli cmu command common console sanitize kmu outcome session successor" },
-    Layer { name: "testbed", uses: "cli cmu console dev kmu outcome shell signing" },
+    Layer { name: "testbed", uses: "cli cmu common configure console dev kmu outcome shell signing" },
     Layer { name: "transcript", uses: "cli cmu command console kmu outcome plural sanitize shell testbed" },
     Layer {
         name: "translate",

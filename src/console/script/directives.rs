@@ -27,11 +27,17 @@ pub(super) struct Directives {
     pub(super) support: Option<DirectiveSupport>,
     /// The directives above the next line. They take effect only when that line is consumed, because a prompt may just
     /// peek at it.
-    pub(super) queued: VecDeque<String>,
+    pub(super) queued: VecDeque<DirectiveLine>,
     /// The directives that wait until the current command has ended.
-    postponed: VecDeque<String>,
+    postponed: VecDeque<DirectiveLine>,
     /// The directives that were found below `quit`, and begin another session once the current one has ended.
-    found: VecDeque<String>,
+    found: VecDeque<DirectiveLine>,
+}
+
+/// A directive, with its line number in the current source.
+pub(super) struct DirectiveLine {
+    pub(super) number: usize,
+    pub(super) line: String,
 }
 
 impl Directives {
@@ -40,7 +46,9 @@ impl Directives {
     }
 
     fn will_end_session(&self) -> bool {
-        self.support.as_ref().is_some_and(|it| self.queued.iter().any(|line| (it.is_session_start)(line)))
+        self.support
+            .as_ref()
+            .is_some_and(|it| self.queued.iter().any(|queued| (it.is_session_start)(&queued.line)))
     }
 }
 
@@ -48,10 +56,10 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Runs the directives that are due between two commands, until one of them ends the session.
     pub(super) fn run_directives(&mut self) {
         while !self.is_halted
-            && let Some(line) =
+            && let Some(directive) =
                 self.directives.postponed.pop_front().or_else(|| self.directives.queued.pop_front())
         {
-            self.is_halted = !(self.on_comment)(&line);
+            self.run_directive(&directive);
         }
     }
 
@@ -66,20 +74,29 @@ impl<R: Read, W: Write> Script<R, W> {
             && !self.directives.will_end_session();
 
         while !self.is_halted
-            && let Some(line) = self.directives.queued.pop_front()
+            && let Some(directive) = self.directives.queued.pop_front()
         {
+            let line = &directive.line;
             let must_wait = match self.directives.safeguards() {
                 None => false,
                 Some(rules) if self.directives.postponed.is_empty() => {
-                    !is_answered && (rules.is_deletion)(&line)
+                    !is_answered && (rules.is_deletion)(line)
                 }
-                Some(rules) => (rules.is_deletion)(&line) || (rules.is_setup)(&line),
+                Some(rules) => (rules.is_deletion)(line) || (rules.is_setup)(line),
             };
             if must_wait {
-                self.directives.postponed.push_back(line);
+                self.directives.postponed.push_back(directive);
             } else {
-                self.is_halted = !(self.on_comment)(&line);
+                self.run_directive(&directive);
             }
+        }
+    }
+
+    fn run_directive(&mut self, directive: &DirectiveLine) {
+        self.progress.note_directive(self.place(directive.number));
+        self.is_halted = !(self.on_comment)(&directive.line);
+        if self.is_halted {
+            self.progress.note_session_end();
         }
     }
 
@@ -130,7 +147,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::Line(line) if is_directive(&line) => {
                     let is_found = is_wanted(&line);
                     first_directive.get_or_insert(self.line_number);
-                    self.directives.found.push_back(line);
+                    self.directives.found.push_back(DirectiveLine { number: self.line_number, line });
                     if is_found {
                         self.note_left_out(first_skipped);
                         return true;

@@ -10,6 +10,7 @@ mod file;
 mod input;
 mod output;
 mod passwords;
+mod progress;
 mod sources;
 
 use std::collections::VecDeque;
@@ -22,7 +23,7 @@ use super::line_rules::is_spaced_comment;
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
-use directives::Directives;
+use directives::{DirectiveLine, Directives};
 use files::{AccessError, UnusualSpace, Utf8Reader};
 use input::Waiting;
 use output::Output;
@@ -34,6 +35,7 @@ pub use file::{read_script, warn_of_spaces};
 pub(crate) use input::has_reported_unusable_file;
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
+pub(crate) use progress::Progress;
 pub(super) use sources::open_file;
 pub(crate) use sources::{ScriptDirectory, Source};
 
@@ -83,6 +85,7 @@ pub struct Script<R, W> {
     /// Set once the directive listener has ended the session.
     is_halted: bool,
     directives: Directives,
+    progress: Progress,
 }
 
 /// The source of a script, as named in reports of failed lines.
@@ -136,6 +139,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: Box::new(|_| true),
             is_halted: false,
             directives: Directives::default(),
+            progress: Progress::default(),
         }
     }
 
@@ -167,6 +171,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             on_comment: self.on_comment,
             is_halted: self.is_halted,
             directives: self.directives,
+            progress: self.progress,
         }
     }
 
@@ -203,6 +208,22 @@ impl<R: io::Read, W: Write> Script<R, W> {
         }
     }
 
+    /// Returns the script's name with a line number, unless failed lines are not reported.
+    fn place(&self, line: usize) -> Option<String> {
+        self.name().map(|name| format!("{name}:{line}"))
+    }
+
+    /// Notes what has been read in place of a command.
+    fn note_progress(&self, input: &Input<String>) {
+        match input {
+            Input::Ended if self.is_halted || self.lost => {}
+            Input::Ended => self.progress.note_end(),
+            Input::Given(_) if self.is_quitting => self.progress.note_end(),
+            Input::Given(line) if line.trim().is_empty() => {}
+            Input::Given(_) | Input::Interrupted => self.progress.note_command(self.place(self.line_number)),
+        }
+    }
+
     /// Prints a message to standard error, prefixed with the script's name and a line number.
     fn report_at(&self, line: usize, message: &str) {
         let Some(name) = self.name() else { return };
@@ -220,7 +241,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             match self.next(Waiting::Allowed) {
                 RawLine::Line(line) if !is_wanted(&line) => {
                     if is_directive(&line) {
-                        self.directives.queued.push_back(line);
+                        self.directives.queued.push_back(DirectiveLine { number: self.line_number, line });
                     }
                 }
                 // A comment may be in any encoding, but an undecodable directive must be reported.
@@ -294,9 +315,13 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
         if self.signals.caught().is_some() {
             return Input::Ended;
         }
+        if !self.is_halted {
+            self.progress.note_reading();
+        }
         let input = self.read_command(prompt);
         self.command_line_number = self.line_number;
         self.is_quitting = matches!(&input, Input::Given(line) if self.is_quit(line));
+        self.note_progress(&input);
         if let Input::Given(line) = &input
             && let Some(space) = UnusualSpace::find(line)
         {
@@ -368,6 +393,11 @@ impl<R: io::Read, W: Write> Console for Script<R, W> {
 
     fn last_command_line_number(&self) -> Option<usize> {
         Some(self.command_line_number)
+    }
+
+    #[expect(private_interfaces, reason = "only this crate's programs report the progress")]
+    fn progress(&self) -> Option<&Progress> {
+        Some(&self.progress)
     }
 
     fn masks_line(&self) -> bool {

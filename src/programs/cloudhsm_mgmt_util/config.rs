@@ -91,6 +91,7 @@ impl ConfigFiles {
             Some(path) => Testbed::configured(path, self.dials.clone()),
             None => Testbed::existing(self.dials.clone()),
         };
+        testbed.environment.config = self.only_path().map(Path::to_owned);
         testbed.environment.sets_e2e = self.merged.sets_e2e();
         testbed.environment.expected_clusters.clone_from(&self.expected_clusters);
         testbed

@@ -14,7 +14,6 @@ mod record;
 mod script_options;
 mod secrets;
 mod sign;
-pub(super) mod startup_failure;
 mod syntax_check;
 mod text_file;
 mod translate;

@@ -115,6 +115,9 @@ impl RecordArguments {
         for line in case::lines(&name, &findings).lines() {
             console::report(line);
         }
+        if let Some(explanation) = &played.failed_start {
+            console::warn(super::PROGRAM, explanation);
+        }
         Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
     }
 

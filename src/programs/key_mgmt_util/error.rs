@@ -11,11 +11,11 @@ use wire::pem_file::PemError;
 use super::{DEFAULT_CONFIG, PROGRAM, SCRIPTFILE, SINGLECMD};
 use crate::configure::{describe_config_error, exec_advice};
 use crate::kmu::SingleError;
-use crate::programs::cloudhsm_mgmt_util::startup_failure::of_discovery;
 use crate::programs::error::ProgramError;
 use crate::programs::usage::DROP_CONFIG_OPTION;
 use crate::shell::{Prompt, for_command_line};
 use crate::testbed::TestbedError;
+use crate::testbed::startup_failure::of_discovery;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum KeyToolError {

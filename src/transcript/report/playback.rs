@@ -55,6 +55,8 @@ pub struct Playback {
     pub(crate) invented_answers: Vec<InventedAnswer>,
     /// Whether a command has failed where the file shows no failure, or a failure with another cause.
     pub(crate) has_new_failure: bool,
+    /// The lines that explain why a session has failed at startup, if one has.
+    pub(crate) failed_start: Option<Vec<String>>,
     /// The run's other errors, warnings and explanations.
     pub(crate) findings: Vec<Finding>,
     /// The edits that turn the old text into `text`. Each old line lies in exactly one `Same` or `Removed`.
@@ -110,6 +112,7 @@ impl Playback {
             played_as: PlayedAs::Program,
             invented_answers: mem::take(&mut evaluation.invented_answers),
             has_new_failure: evaluation.has_new_failure,
+            failed_start: testbed.environment.failed_start.get().cloned(),
             findings,
             changes,
             output_starts,

@@ -6,6 +6,7 @@ mod containers;
 mod deletions;
 mod earlier_wording;
 mod fail_fast;
+mod failed_start;
 mod first_run;
 mod forms;
 mod generated;

@@ -67,6 +67,32 @@ fn the_advice_after_a_refused_update_of_a_directory_generates_each_key_once() {
 }
 
 #[test]
+fn a_file_that_guards_a_later_deletion_is_not_to_be_updated_alone() {
+    let cluster = Cluster::populated(1);
+    let home = tempfile::tempdir().unwrap();
+    let login = format!("Command: loginHSM -u CU -s alice -p {PASSWORD}\n");
+    for (name, command) in [
+        ("1.transcript", "genSymKey -t 31 -s 32 -l once"),
+        ("2.transcript", "exSymKey -k 6 -w 99 -out key.bin"),
+        ("3.transcript", "deleteKey -k 6"),
+    ] {
+        fs::write(home.path().join(name), format!("{login}Command: {command}\n")).unwrap();
+    }
+    let update = |paths: &[&str]| {
+        let mut command = console(&["check", "--update", "--strict", "--config", utf8(&cluster.config())]);
+        run(command.args(paths).current_dir(&home), "").with_code(1).stderr
+    };
+
+    let log = update(&["."]);
+    assert_has(&log, "./2.transcript: note: next time, leave out any earlier file");
+    assert!(!log.contains(ALONE), "{log}");
+
+    assert_has(&update(&["2.transcript", "3.transcript"]), "3.transcript may delete a key");
+    let keys = cluster.play(&format!("loginHSM CU alice {PASSWORD}\nlistKeys\ngetKeyInfo 6\n")).with_code(0);
+    assert_eq!(keys.stdout.matches("once").count(), 1, "{}", keys.stdout);
+}
+
+#[test]
 fn on_test_clusters_all_files_may_be_updated_again() {
     let files = ["aws-cloudhsm>listUsers\n", "server0>listUsers\n"].map(Kept::new);
     let log = check(&["--update", "--dev", "1", files[0].path(), files[1].path()]).with_code(1).stderr;

@@ -8,6 +8,7 @@ mod exit_code;
 mod failed_selection;
 mod failing_servers;
 mod interrupt;
+mod last_line;
 mod lenient_config;
 mod lifecycle;
 mod password_descriptors;

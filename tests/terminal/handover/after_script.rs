@@ -34,12 +34,15 @@ fn the_login_and_the_server_stay_and_the_exit_code_is_that_of_the_scripts() {
         assert_lacks(&above, "server1>\n");
         assert_lacks(&above, "disconnecting");
         assert_lacks(&above, "warning");
+        let last_line = above.lines().last().unwrap();
+        assert_eq!(last_line.starts_with("stopped at script:3;"), code != 0, "{above}");
         assert_eq!(above.matches("#! setup deleteUser").count(), usize::from(code == 2), "{above}");
 
         assert_has(&enter(&mut session, "deleteUser CU alice", "server1>"), "deleteUser success");
         assert_has(&enter(&mut session, "nonsense", "server1>"), "nonsense");
         assert_eq!(quit(&mut session), code, "{ending}");
         assert_eq!(session.everything().matches("disconnecting").count(), 1);
+        assert_eq!(session.everything().matches("stopped at").count(), usize::from(code != 0));
         assert_eq!(session.everything().matches("#! setup deleteUser").count(), usize::from(code == 2));
     }
 }
@@ -156,6 +159,7 @@ fn ctrl_c_interrupts_only_the_typed_command_and_other_signals_restore_the_termin
         assert_eq!(session.wait_for_end().signal(), Some("Terminated"));
         session.assert_modes_restored();
         assert_eq!(home.temporary_files(), 0);
+        assert_lacks(&session.everything(), "the last command to run");
     }
 }
 

@@ -20,9 +20,9 @@ pub(super) mod verdict;
 use std::collections::HashSet;
 use std::num::NonZero;
 use std::path::PathBuf;
-use std::sync::{Arc, Once, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
-use std::{io, thread};
+use std::{io, mem, thread};
 
 use clap::Args;
 use files::{Protection, StdoutRule};
@@ -135,6 +135,8 @@ struct Checked {
     case: Case,
     /// The note that the file's cluster has another size than `--dev N` asks for.
     size_note: Option<String>,
+    /// The lines that explain why one of the file's sessions has failed at startup, if one has.
+    failed_start: Option<Vec<String>>,
     /// For a page, the line that says how many commands have run, and what was left out.
     coverage: String,
     /// What the sessions have reported on standard error.
@@ -146,6 +148,13 @@ struct Checked {
     /// Whether `--update` has tried this file as one of several on a lasting cluster. The same command line would then
     /// also repeat the changes of the other files.
     shares_lasting_update: bool,
+}
+
+/// Whether a run has given the messages that it gives only for the first file to which they apply.
+#[derive(Default)]
+struct SaidOnce {
+    size_note: bool,
+    failed_start: bool,
 }
 
 impl CheckArguments {
@@ -223,10 +232,10 @@ impl CheckArguments {
             let (file, later) = found.get(index..)?.split_first()?;
             Some(self.check_file(&hsms, file, later, tests, worker, &workers_stop))
         };
-        let size_noted = Once::new();
+        let mut said = SaidOnce::default();
         batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
             (Some(case), Ended::Done(Some(checked))) => {
-                *case = checked.publish(print, &size_noted);
+                *case = checked.publish(print, &mut said);
                 if fail_fast {
                     stop_after_failure(case, &stop);
                 }
@@ -300,6 +309,7 @@ impl CheckArguments {
         let mut checked = Checked {
             case,
             size_note: None,
+            failed_start: None,
             coverage: String::new(),
             reports: String::new(),
             update: None,
@@ -382,6 +392,7 @@ impl CheckArguments {
         if file.is_regular() {
             checked.case.first_play = FirstPlay::of(&played, file.runbook.as_ref());
         }
+        checked.failed_start.clone_from(&played.failed_start);
         checked.case.diff = played.diff(&file.name);
         checked.case.conclude(verdict, findings);
         checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;
@@ -405,10 +416,12 @@ impl CheckArguments {
 impl Checked {
     /// Updates the file, and prints the result. Only the main thread calls this, because after a signal the program may
     /// exit while a worker is still running.
-    fn publish(mut self, print: fn(&str), size_noted: &Once) -> Case {
+    fn publish(mut self, print: fn(&str), said: &mut SaidOnce) -> Case {
         // All files of a directory may state their size, so a run gives this note only for the first such file.
-        if let Some(note) = &self.size_note {
-            size_noted.call_once(|| console::report(note));
+        if let Some(note) = &self.size_note
+            && !mem::replace(&mut said.size_note, true)
+        {
+            console::report(note);
         }
         print(&printed(&self.case.diff));
         print(&printed(&self.coverage));
@@ -422,10 +435,21 @@ impl Checked {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
         if self.shares_lasting_update && self.case.invites_another_update() {
-            self.case.findings.push(FindingKind::UpdateAlone.into());
+            // An update of this file alone would not see the later deletion, and so would save the failure as expected.
+            let guards_deletion =
+                self.case.findings.iter().any(|it| matches!(it.kind, FindingKind::DeletionInLaterFile(_)));
+            let advice = if guards_deletion { FindingKind::UpdateFromHere } else { FindingKind::UpdateAlone };
+            self.case.findings.push(advice.into());
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());
+        // A file may expect its session not to start, and then passes in silence.
+        if let Some(explanation) = &self.failed_start
+            && !self.case.is_success()
+            && !mem::replace(&mut said.failed_start, true)
+        {
+            console::warn(super::PROGRAM, explanation);
+        }
         self.case
     }
 }

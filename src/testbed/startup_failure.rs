@@ -13,7 +13,7 @@ use crate::console::make_safe_for_expect;
 
 /// Returns one line for each reason, and then the advice. `config` is the path of the configuration file, if there is
 /// one.
-pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
+pub(crate) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
     if let Some((one, other)) = cluster.duplicate_servers() {
         return vec![format!("{one} and {other} are the same HSM")];
     }
@@ -32,7 +32,7 @@ pub(in crate::programs) fn explain(cluster: &Cluster, config: Option<&Path>) -> 
 
 /// Describes why the client could not get the list of the cluster's members. `seeds` are the servers of the client's
 /// configuration. If a server has not responded, advice on starting the HSMs may follow.
-pub(in crate::programs) fn of_discovery(error: &DiscoveryError, seeds: &[ServerConfig]) -> String {
+pub(crate) fn of_discovery(error: &DiscoveryError, seeds: &[ServerConfig]) -> String {
     let dial = seeds.first().and_then(|server| Dial::new(server).ok());
     if let DiscoveryError::Silent { reason, .. } = error
         && let Some(advice) = dial.and_then(|dial| start_advice(&dial, [reason.as_str()]))
