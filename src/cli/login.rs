@@ -99,6 +99,9 @@ impl Login {
     }
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        // A person may have taken over at a Markdown page's single command. The page's variables would otherwise
+        // replace this login at the next line.
+        session.variables.clear();
         session.connect()?;
         let pin = self.pin().filter(|_| session.takes_pin);
         let variables = pin.is_some().then_some("CLOUDHSM_PIN");
@@ -156,8 +159,9 @@ impl Session<'_> {
         };
         self.choose(cluster)?;
         // A Markdown page shows the variables that it sets, whereas those of the environment are easily forgotten.
-        let names =
-            self.variables.is_empty().then(|| format!("{prefix}CLOUDHSM_ROLE and {prefix}CLOUDHSM_PIN"));
+        let pin_name = format!("{prefix}CLOUDHSM_PIN");
+        let is_from_page = self.variables.iter().any(|(name, _)| *name == pin_name);
+        let names = (!is_from_page).then(|| format!("{prefix}CLOUDHSM_ROLE and {pin_name}"));
         self.log_in_from(&role, &Secret::new(pin), names.as_deref())
     }
 
@@ -218,6 +222,7 @@ fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str)
 }
 
 pub(super) fn log_out(session: &mut Session<'_>) -> CliResult {
+    session.variables.clear();
     if session.account().is_none() {
         return Err(CliError::new("Nobody is logged in"));
     }

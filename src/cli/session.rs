@@ -40,6 +40,7 @@ pub struct Session<'a> {
     pub(crate) is_activated_by_exec: bool,
     /// The names and values of login variables, such as `CLOUDHSM_PIN`, that override those of the environment. If
     /// there are any, each line first logs in from the variables, as a command on the program's command line does.
+    /// A `login` or a `logout` removes them.
     pub(crate) variables: Vec<(String, protocol::Secret)>,
     /// The IDs of the clusters for which the configuration file has the port 2223. A single cluster may have no ID.
     /// The client connects to 2225 instead of 2223, so the advice after a failure to connect mentions that.

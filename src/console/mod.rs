@@ -55,7 +55,7 @@ pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage};
 pub use terminal::{DirectiveSupport, Terminal, TerminalMode, history_file};
-pub(crate) use terminal::{Safeguards, are_hints_off, is_job_of_a_shell, make_safe_for_expect};
+pub(crate) use terminal::{ModesGuard, Safeguards, are_hints_off, is_job_of_a_shell, make_safe_for_expect};
 pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;

@@ -121,8 +121,9 @@ pub(super) fn has_input() -> bool {
     poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
 }
 
-/// Makes the signal threads that were started earlier ignore all later signals. Call this when the signal thread of a
-/// terminal runs. The earlier threads would end the program at Ctrl-C, which at a terminal only interrupts a command.
+/// Makes the signal threads that were started earlier ignore the signals that end a program. Call this once a
+/// terminal receives those signals. The earlier threads would end the program at Ctrl-C, which at a terminal only
+/// interrupts a command.
 pub(super) fn leave_signals_to_terminal() {
     HAS_TERMINAL.store(true, Ordering::SeqCst);
 }

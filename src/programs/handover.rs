@@ -3,6 +3,7 @@
 //! The session keeps its connections, its login and its selected server. It gets a terminal in place of its console,
 //! and loses whatever has answered for the script, such as `--yes`.
 
+use std::cell::OnceCell;
 use std::path::Path;
 use std::rc::Rc;
 
@@ -10,12 +11,17 @@ use super::error::{ProgramError, PromptError};
 use super::options::TerminalArguments;
 use super::session_setup::SessionSetup;
 use crate::command::CompletionData;
-use crate::console::{self, CarryOver, Console, Terminal, TerminalMode, Verbosity};
+use crate::console::{self, CarryOver, Console, ModesGuard, Terminal, TerminalMode, Verbosity};
 use crate::shell::Tool;
-use crate::testbed::{Driver, Piped, SessionOptions, Target, Testbed, ToolSession, log_in_by_pin};
+use crate::testbed::{Driver, Piped, SessionOptions, Target, Testbed, ToolSession};
 
 /// A request for a prompt, in a program that has a terminal for it.
-pub(super) struct Handover(TerminalArguments);
+pub(super) struct Handover {
+    arguments: TerminalArguments,
+    /// Keeps the terminal open until this value is dropped. After the prompt, `--dev-dir` may still wait for other
+    /// programs, and Ctrl-C must then end only that wait.
+    modes_guard: OnceCell<ModesGuard>,
+}
 
 impl Handover {
     /// Fails if no prompt could be shown. Call this before anything runs.
@@ -24,21 +30,21 @@ impl Handover {
             return Err(PromptError::NoTerminal.into());
         }
         TerminalMode::from_env()?;
-        Ok(Self(arguments))
+        Ok(Self { arguments, modes_guard: OnceCell::new() })
     }
 
     /// Lets the person continue `session` until the prompt ends, and disconnects. An error is only reported, because
     /// the exit code is that of the script.
     ///
     /// `config` is the configuration file, if there is one. A typed directive, such as `#! clone 1`, may start another
-    /// session. `on_started` is called with each such session, and its result is ignored.
+    /// session. `on_started` is called with each such session.
     pub(super) fn run(
         &self,
         session: ToolSession<'_>,
         target: Target,
         testbed: &Rc<Testbed>,
         config: Option<&Path>,
-        on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+        on_started: impl FnMut(&mut ToolSession<'_>),
     ) {
         let (tool, _) = target;
         let setup = SessionSetup {
@@ -60,7 +66,7 @@ impl Handover {
         target: Target,
         testbed: &Rc<Testbed>,
         setup: &SessionSetup<'_>,
-        mut on_started: impl FnMut(&mut ToolSession<'_>) -> Option<u8>,
+        mut on_started: impl FnMut(&mut ToolSession<'_>),
     ) -> Result<(), ProgramError> {
         let (tool, _) = target;
         testbed.end_scripts();
@@ -68,7 +74,8 @@ impl Handover {
         drop_script_settings(&mut session, options);
         setup.prepare(&mut session, testbed)?;
 
-        let (terminal, _modes_guard) = self.open_terminal(tool, testbed, &setup.completion)?.leak();
+        let (terminal, modes_guard) = self.open_terminal(tool, testbed, &setup.completion)?.leak();
+        self.modes_guard.get_or_init(|| modes_guard);
         let piped = Piped::take_over(terminal, target, Rc::clone(testbed));
         let script_console = session.replace_console(terminal);
         piped.run_commands(session.shell(), tool, options);
@@ -97,10 +104,10 @@ impl Handover {
         testbed: &Testbed,
         completion: &CompletionData,
     ) -> Result<Terminal, ProgramError> {
-        let history = self.0.history(tool.name());
+        let history = self.arguments.history(tool.name());
         let interrupt = testbed.environment.interrupt.clone();
         let mut terminal = Terminal::open(tool.language(completion), interrupt, history.as_deref())?;
-        if let Some(mode) = self.0.terminal {
+        if let Some(mode) = self.arguments.terminal {
             terminal.set_mode(mode);
         }
 
@@ -128,14 +135,6 @@ fn drop_script_settings(session: &mut ToolSession<'_>, options: SessionOptions) 
             session.asks_despite_ignore = false;
         }
         ToolSession::Keys(_) => {}
-        ToolSession::Cli(session) => {
-            // A Markdown page's single command, such as `cloudhsm-cli key list`, logs in with the page's variables at
-            // every line. That would override a typed login, so the variables are used only once more.
-            if !session.variables.is_empty() {
-                log_in_by_pin(session);
-                session.variables.clear();
-            }
-            session.takes_pin = false;
-        }
+        ToolSession::Cli(session) => session.takes_pin = false,
     }
 }

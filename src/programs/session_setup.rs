@@ -96,8 +96,8 @@ impl SessionSetup<'_> {
         Ok(())
     }
 
-    /// Opens a session's command log. A session that a person takes over keeps its log, because a new log would write
-    /// the heading of another session, in which nobody seems to be logged in.
+    /// Opens a session's command log, unless the session has one. A script's session has one when a person takes over,
+    /// and a new log would write the heading of another session.
     fn open_log(&self, log: &mut CommandLog, tool: Tool) -> Result<(), ProgramError> {
         if !log.is_on() {
             *log = CommandLog::open(tool.name(), self.config)?;

@@ -84,7 +84,9 @@ impl Program<'_> {
                     ScriptEnd::Open(result) => result.map_err(ProgramError::from),
                 };
                 end_report.print(&result);
-                handover.run(session, target, piped.testbed(), config, &mut on_started);
+                handover.run(session, target, piped.testbed(), config, |next| {
+                    on_started(next);
+                });
                 result.map(Ending::Last)
             })
         });

@@ -62,7 +62,7 @@ pub(crate) use piped::{DirectiveError, Ending, ScriptEnd, Target};
 pub use piped::{Driver, Piped};
 pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 pub use session::Site;
-pub(crate) use session::{Environment, PinUse, ToolSession, log_in_by_pin};
+pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
 pub(crate) use start::test_directory_of;
 pub use start::{ClusterPlan, Preparation, Storage};

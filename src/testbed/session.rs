@@ -182,8 +182,8 @@ impl Testbed {
         self.directive_options.get().or(if self.is_handed_over.get() { given.for_person() } else { given })
     }
 
-    /// Ends what was meant only for the scripts so far, because a person takes over: options such as `--yes`, and the
-    /// directory to which the file names in directives are relative.
+    /// Drops the settings that apply only to scripts, because a person takes over. These are options such as `--yes`,
+    /// and the directory to which the file names in directives are relative.
     pub(crate) fn end_scripts(&self) {
         self.is_handed_over.set(true);
         self.directive_options.update(SessionArguments::for_person);
@@ -370,16 +370,13 @@ fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
     match pin {
         PinUse::Ignored => {}
         PinUse::ForLogin => session.takes_pin = true,
-        PinUse::AtStart => log_in_by_pin(session),
+        PinUse::AtStart => {
+            // The variables' names have no prefix, and the login is for the default cluster.
+            if let Err(failure) = session.log_in_by_environment("", None) {
+                console::report(&format!("CLOUDHSM_PIN: {failure}"));
+            }
+            // Discard the login's result, which would otherwise count as the first command's.
+            session.take_result(Outcome::Done);
+        }
     }
-}
-
-/// Logs a session of `cloudhsm-cli` in with `CLOUDHSM_ROLE` and `CLOUDHSM_PIN` if they are set, and reports a failure.
-pub(crate) fn log_in_by_pin(session: &mut cli::Session<'_>) {
-    // The variables' names have no prefix, and the login is for the default cluster.
-    if let Err(failure) = session.log_in_by_environment("", None) {
-        console::report(&format!("CLOUDHSM_PIN: {failure}"));
-    }
-    // Discard the login's result, which would otherwise count as the first command's.
-    session.take_result(Outcome::Done);
 }

@@ -21,7 +21,8 @@ pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
     // it is set before that thread sees the signal.
     flag::register(SIGINT, Arc::clone(tty.sigint_pending()))?;
     let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGINT, SIGTERM, SIGHUP, SIGQUIT])?;
-    // A script that has run before this terminal was opened may already be ending the program for an earlier signal.
+    // A script's signal thread may have received a signal just before this terminal was opened. If that thread ends
+    // the program, it must restore the terminal's modes, too.
     let closing_tty = Arc::clone(tty);
     before_exit_by_signal(move || closing_tty.close());
     leave_signals_to_terminal();

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::Write;
 
 use testutils::environment::clean_command;
-use testutils::process::{PROMPT, succeed};
+use testutils::process::{PROMPT, Process, console, succeed, utf8};
 
 use super::{CONFIRMATION, Home, assert_has, assert_lacks, enter, quit, wait_for_handover};
 use crate::UP;
@@ -161,6 +161,22 @@ fn ctrl_c_interrupts_only_the_typed_command_and_other_signals_restore_the_termin
         assert_eq!(home.temporary_files(), 0);
         assert_lacks(&session.everything(), "the last command to run");
     }
+}
+
+#[test]
+fn ctrl_c_ends_the_wait_for_other_programs_with_the_exit_code_of_the_scripts() {
+    let home = home_with("nonsense");
+    let mut session = home.start("--dev 1 --dev-dir cluster -f script --prompt");
+    wait_for_handover(&mut session, PROMPT);
+    let mut other = Process::start(&mut console(&["--dev-dir", utf8(&home.path("cluster"))]));
+    other.wait_for(PROMPT);
+
+    enter(&mut session, "quit", "Ctrl-C ends it now");
+    session.send("\x03");
+
+    let status = session.wait_for_end();
+    assert_eq!((status.signal(), status.exit_code()), (None, 1));
+    session.assert_modes_restored();
 }
 
 #[test]

@@ -46,7 +46,7 @@ Total number of keys present: 7
 ```
 ";
 
-const HINT: &str = "and add --prompt";
+const HINT: &str = "add --prompt";
 
 fn home() -> Home {
     Home::with(&[SETUP, ("tests/a.transcript", TRANSCRIPT), ("tests/page.md", PAGE)])
@@ -153,6 +153,20 @@ fn a_single_command_of_a_page_has_the_pages_login_until_another_is_typed() {
 }
 
 #[test]
+fn a_single_command_for_the_clone_can_be_typed_as_the_page_has_it() {
+    let page = "<!-- #! cluster 1 -->\n<!-- #! setup-file setup -->\n<!-- #! clone 1 -->\n<!-- #! run -->\n\n    \
+        $ CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:password1 cloudhsm-cli key list --cluster-id clone\n";
+    let home = Home::with(&[SETUP, ("tests/page.md", page)]);
+    let mut session = home.start("check --prompt=6 tests/page.md");
+    wait_for_handover(&mut session, CLI.prompt);
+
+    assert_has(&enter(&mut session, "key list --cluster-id clone", "alice@clone > "), r#""error_code": 0"#);
+    enter(&mut session, "logout --cluster-id clone", CLI.prompt);
+    assert_has(&enter(&mut session, "key list --cluster-id clone", CLI.prompt), "Nobody is logged in");
+    assert_eq!(quit(&mut session), 0);
+}
+
+#[test]
 fn without_a_command_to_stop_at_there_is_no_prompt() {
     let login = "aws-cloudhsm>loginHSM PRECO admin password\nloginHSM success on server 0([..])\n";
     let with_device =
@@ -166,8 +180,16 @@ fn without_a_command_to_stop_at_there_is_no_prompt() {
             1,
             "no session reaches the command in line 3",
         ),
-        (format!("#! setup nonsense\n{login}"), "--prompt=3", 2, "the second play has ended early"),
-        (with_device.to_owned(), "--prompt=4", 1, "the file uses a pipe or a device above line 4"),
+        (format!("#! setup nonsense\n{login}"), "--prompt=3", 2, "playing the file again has failed"),
+        (with_device.to_owned(), "--prompt=4", 1, "a pipe or a device is used before line 4"),
+        (
+            format!("{with_device}#! setup nonsense\n{login}"),
+            "--prompt=4",
+            2,
+            "a pipe or a device is used before",
+        ),
+        (format!("{login}#! setup nonsense\n{login}"), "--prompt", 2, "the check has not finished"),
+        (format!("#! server 0 refuses\n{login}"), "--prompt", 1, "no command that has run differs"),
         ("listUsers\n".to_owned(), "--prompt", 2, "the file cannot be played"),
     ] {
         let home = Home::with(&[("a.transcript", &format!("#! cluster 1\n{text}"))]);
@@ -202,12 +224,15 @@ fn a_wrong_use_is_refused_before_anything_runs() {
 fn a_difference_gets_one_hint_on_a_terminal() {
     let home = home();
     let shown = home.run("check --var secret=hidden1 tests", 1);
-    assert_has(&shown, "check tests/a.transcript alone, and add --prompt\r\n");
+    assert_has(
+        &shown,
+        "tests/a.transcript: hint: to get a prompt before the command that differs, add --prompt, and name only this file\r\n",
+    );
     assert_eq!(shown.matches(HINT).count(), 1);
     assert_lacks(&shown, "hidden1");
 
     let shown = home.run("check --junit report.xml tests/page.md", 1);
-    assert_has(&shown, "check tests/page.md, without --update or --junit, and add --prompt");
+    assert_has(&shown, "add --prompt; leave out --update and --junit");
     assert_lacks(&fs::read_to_string(home.path("report.xml")).unwrap(), HINT);
 
     assert_lacks(&home.run("check tests/page.md >/dev/null", 1), HINT);

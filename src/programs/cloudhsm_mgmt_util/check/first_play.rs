@@ -2,7 +2,7 @@
 
 use crate::transcript::{Playback, PlayedAs, Runbook};
 
-/// The default stands for a file that could not be played to its end.
+/// The default stands for a file whose check has ended with an error, so that no difference and no pipe is known.
 #[derive(Default)]
 pub(super) struct FirstPlay {
     pub(super) played_as: PlayedAs,

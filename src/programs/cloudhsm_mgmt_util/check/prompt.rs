@@ -40,11 +40,15 @@ enum NoPrompt {
     Invalid,
     #[error("no command differs; --prompt=LINE chooses one")]
     NoDifference,
-    #[error("the file uses a pipe or a device above line {0}, which cannot be repeated")]
+    #[error("no command that has run differs")]
+    OtherDifference,
+    #[error("the check has not finished; --prompt=LINE chooses a command above the error")]
+    Unfinished,
+    #[error("a pipe or a device is used before line {0}, and cannot be used again")]
     Unrepeatable(usize),
     #[error("no session reaches the command in line {0}")]
     Unreached(usize),
-    #[error("the second play has ended early: {}", .0.kind)]
+    #[error("playing the file again has failed: {}", .0.kind)]
     EndedEarly(Finding),
 }
 
@@ -98,30 +102,39 @@ impl PromptRequest {
         let file = self.file.as_ref().ok_or(NoPrompt::Invalid)?;
         let runbook = file.runbook.as_ref().ok_or(NoPrompt::Invalid)?;
         let prepared = runbook.prepare(values, hsms.kind()).map_err(|_| NoPrompt::Invalid)?;
-        let line = self.chosen_line.or(case.first_play.differing_line).ok_or(NoPrompt::NoDifference)?;
+        let line = self.chosen_line.or(case.first_play.differing_line).ok_or(match case.verdict {
+            Verdict::Passed => NoPrompt::NoDifference,
+            Verdict::Invalid => NoPrompt::Unfinished,
+            _ => NoPrompt::OtherDifference,
+        })?;
         if !case.first_play.is_repeatable_until(line) {
             return Err(NoPrompt::Unrepeatable(line));
         }
 
-        let has_prompted = Cell::new(false);
+        let outcome = Cell::new(None);
         let played = hsms.run(file, worker, |testbed| {
             let take_over = |session: ToolSession<'_>, target| {
-                has_prompted.set(true);
+                // A check that has ended with an error does not tell whether the file uses a pipe. If the file has
+                // done so now, that pipe was already drained, and the session is not as the file means it.
+                if testbed.origins.has_used_stream() {
+                    return outcome.set(Some(Err(NoPrompt::Unrepeatable(line))));
+                }
+                outcome.set(Some(Ok(())));
                 console::without_capture(|| {
                     console::report(&format!(
                         "{}:{line}: stopped before this command\n{TEMPORARY}",
                         file.name
                     ));
-                    self.handover.run(session, target, testbed, None, |_| None);
+                    self.handover.run(session, target, testbed, None, |_| ());
                 });
             };
             let pause = Some(Pause { line, take_over: &take_over });
             prepared.replay(testbed, case.first_play.played_as, StopRule::Never, OnWarning::Continue, pause)
         });
-        match played {
-            _ if has_prompted.get() => Ok(()),
-            Ok(_) => Err(NoPrompt::Unreached(line)),
-            Err(finding) => Err(NoPrompt::EndedEarly(finding)),
+        match (outcome.take(), played) {
+            (Some(outcome), _) => outcome,
+            (None, Ok(_)) => Err(NoPrompt::Unreached(line)),
+            (None, Err(finding)) => Err(NoPrompt::EndedEarly(finding)),
         }
     }
 }
@@ -148,12 +161,12 @@ pub(super) fn suggest(arguments: &CheckArguments, cases: &[Case]) {
     };
     let Some(case) = cases.iter().find(has_prompt) else { return };
 
-    let alone =
-        if cases.len() > 1 || !arguments.transcripts.iter().all(|it| is_regular(it)) { " alone" } else { "" };
-    let without =
-        if arguments.update || arguments.junit.is_some() { ", without --update or --junit" } else { "" };
-    console::report(&format!(
-        "hint: to look around before the command that differs, check {}{alone}{without}, and add --prompt",
-        case.name
-    ));
+    let mut hint = "hint: to get a prompt before the command that differs, add --prompt".to_owned();
+    if !matches!(arguments.transcripts.as_slice(), [path] if is_regular(path)) {
+        hint.push_str(", and name only this file");
+    }
+    if arguments.update || arguments.junit.is_some() {
+        hint.push_str("; leave out --update and --junit");
+    }
+    console::report(&format!("{}: {hint}", case.name));
 }

@@ -63,7 +63,7 @@ pub struct Player<S> {
     /// The comparison of the output so far.
     pub(crate) evaluation: Evaluation,
     pub(crate) stop_rule: StopRule,
-    /// The line number of the command before which the run is to pause for good, so that a person can take over.
+    /// The line number of the command before which the run is to end, so that a person can take over.
     pub(super) pause_line: Option<usize>,
     journal: Journal,
     /// The environment that runs the directives.
