@@ -135,6 +135,14 @@ fn drop_script_settings(session: &mut ToolSession<'_>, options: SessionOptions) 
             session.asks_despite_ignore = false;
         }
         ToolSession::Keys(_) => {}
-        ToolSession::Cli(session) => session.takes_pin = false,
+        ToolSession::Cli(session) => {
+            session.takes_pin = false;
+            // A Markdown page's single command, such as `cloudhsm-cli key list`, has no session that could keep a login.
+            if !session.variables.is_empty() {
+                console::report(
+                    "note: each command logs in with the page's variables, until you log in or out",
+                );
+            }
+        }
     }
 }

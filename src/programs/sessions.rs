@@ -91,6 +91,9 @@ impl Program<'_> {
             })
         });
 
+        if let Some(progress) = console.progress().filter(|_| console.ended_by().is_none()) {
+            progress.finish();
+        }
         // If other programs use this program's test cluster, `stop` waits for them, until an interrupt.
         piped.stop(|| self.interrupt.is_raised());
         if let Some(signal) = console.ended_by() {

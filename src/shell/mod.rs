@@ -128,6 +128,9 @@ pub(crate) fn run_commands(
         let Some(command_status) = SessionStatus::after(outcome) else { break };
         status = status.max(command_status);
         if on_error.stops_after(outcome) {
+            if let Some(progress) = shell.console().progress() {
+                progress.stop_at_command();
+            }
             break;
         }
     }
@@ -145,7 +148,8 @@ pub fn next_result(shell: &mut (impl Shell + ?Sized)) -> Option<CommandResult> {
     if is_failure(outcome) {
         // If the line was one of several pasted lines, the rest may rely on it, and must not run.
         shell.console().drop_paste();
-        if let Some(progress) = shell.console().progress() {
+        // A comparison that finds differences can stop a script, but has done what it was asked to do.
+        if let Some(progress) = shell.console().progress().filter(|_| outcome != Outcome::Different) {
             progress.fail_command();
         }
     }

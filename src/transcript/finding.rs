@@ -342,8 +342,8 @@ pub(crate) enum FindingKind {
     UpdateAlone,
     /// Takes the place of `UpdateAlone` after `DeletionInLaterFile`.
     #[error(
-        "note: next time, leave out any earlier file, as it would repeat its changes; keep the later files, or the \
-         update may save this failure, and the next check would run their deletion"
+        "note: next time, leave out any earlier file, as it would repeat its changes, but keep the later files; without \
+         them, the update may save this failure, and the next check would run their deletion"
     )]
     UpdateFromHere,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.

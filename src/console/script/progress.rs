@@ -26,6 +26,8 @@ struct State {
     /// The place of the first command that has failed.
     first_failure: String,
     has_last_command_failed: bool,
+    /// Set once the script has ended without a signal. The program may still wait for others that share its cluster.
+    is_over: bool,
     /// Set once no summary is wanted: it has been taken, or a person has typed a line, and so sees what happens.
     is_silenced: bool,
 }
@@ -38,6 +40,8 @@ enum Position {
     Reading,
     /// Begun or finished a command.
     Command,
+    /// Finished a command whose result stops the script.
+    Stopped,
     /// Run a directive that has ended its session. If the script ends here, that directive has failed, or the session
     /// that it asks for has not started.
     Directive,
@@ -94,37 +98,60 @@ impl Progress {
         }
         state.failures += 1;
         state.has_last_command_failed = true;
-        // A command that continues over several lines may have read up to the end of its source.
+    }
+
+    /// Notes that the last command's result stops the script, as under `--on-error stop`.
+    pub(crate) fn stop_at_command(&self) {
+        let mut state = self.state();
         if state.position != Position::Directive {
-            state.position = Position::Command;
+            state.position = Position::Stopped;
         }
+    }
+
+    /// Notes that the last session has ended, so that a later signal interrupts no script.
+    pub(crate) fn finish(&self) {
+        self.state().is_over = true;
     }
 
     /// Returns the line that says where a script with a failure has ended. Only the first summary is returned.
     pub(crate) fn take_summary(&self) -> Option<String> {
         let state = self.take_state()?;
         let is_at_first_command = state.commands == 1 && state.position != Position::Directive;
-        if is_at_first_command || (state.failures == 0 && state.position != Position::Directive) {
+        let has_failed =
+            state.failures > 0 || matches!(state.position, Position::Stopped | Position::Directive);
+        if is_at_first_command || !has_failed {
             return None;
         }
         if state.position == Position::End {
             return Some(format!("{}the script was not stopped", state.describe_failures()));
         }
 
-        // A directive below a command may have run at that command's prompt, and so is the last line that has run.
-        let place = state.last_directive.as_ref().unwrap_or(&state.last_command);
-        let has_failure_above = state.has_earlier_failure() || state.last_directive.is_some();
+        let (place, has_failure_above) = match &state.last_directive {
+            Some(directive) if state.position == Position::Directive => (directive.clone(), true),
+            // This directive stands below the last command, but has run at one of that command's prompts.
+            Some(directive) => (
+                format!("{}, after the directive at {directive}", state.last_command),
+                state.has_earlier_failure(),
+            ),
+            None => (state.last_command.clone(), state.has_earlier_failure()),
+        };
         let failures = if has_failure_above { state.describe_failures() } else { String::new() };
         Some(format!("{failures}stopped at {place}; {NOT_UNDONE}, and no later command was run"))
     }
 
     /// Works like [`take_summary`](Self::take_summary), for a script that a signal ends.
     pub(crate) fn take_signal_summary(&self) -> Option<String> {
+        if self.state().is_over {
+            return self.take_summary();
+        }
         let state = self.take_state()?;
-        if state.commands == 1 && state.position == Position::Command {
+        let is_at_command = matches!(state.position, Position::Command | Position::Stopped);
+        if state.commands == 1 && is_at_command {
             return None;
         }
-        let failures = if state.has_earlier_failure() { state.describe_failures() } else { String::new() };
+        // If the last command was still running, the signal itself may have made it fail.
+        let has_own_failure = state.has_earlier_failure() || !is_at_command;
+        let failures = if has_own_failure { state.describe_failures() } else { String::new() };
         Some(format!(
             "{failures}interrupted; the last command to run was {}, and {NOT_UNDONE}",
             state.last_command

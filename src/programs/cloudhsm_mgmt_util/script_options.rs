@@ -24,11 +24,11 @@ enum Part {
 #[derive(Args)]
 #[group(skip)]
 struct Declaration {
-    /// Run this command; can be repeated. The next -c answers a command's prompt. Piped commands are ignored without -f -
+    /// Run this command; can be repeated. The next -c answers a command's prompt. Unless you add "-f -", piped commands are ignored
     #[arg(short = 'c', long = "command", value_name = "COMMAND")]
     commands: Vec<String>,
 
-    /// Run the commands of this file (- for standard input), one per line; can be repeated, and mixed with -c in one session. Piped commands are ignored without -f -
+    /// Run the commands of this file (- for standard input), one per line; can be repeated, and mixed with -c in one session. Unless you add "-f -", piped commands are ignored
     #[arg(short = 'f', long, value_name = "FILE")]
     file: Vec<PathBuf>,
 }

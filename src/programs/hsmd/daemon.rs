@@ -51,7 +51,7 @@ pub(super) enum DaemonError {
     #[error("{directory}: {1}", directory = .0.display())]
     Hsm(PathBuf, RunError),
     #[error(
-        "{directory}: cannot listen on {1}: Address already in use. {RESCUE_FIRST}. Otherwise, if another cluster \
+        "{directory}: cannot listen on {1}: Address already in use. {RESCUE_FIRST}. If another cluster \
          runs there, stop it, or create this one with other addresses (`hsmd cluster init --net`); {LIST_DAEMONS}",
         directory = .0.display()
     )]

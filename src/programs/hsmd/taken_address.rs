@@ -19,8 +19,8 @@ pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons 
 
 /// The warning that must precede any advice to stop an HSM whose files may have been replaced.
 pub(super) const RESCUE_FIRST: &str = "If an HSM's files were replaced while it ran, its latest users and keys may exist \
-    only in its process, and end with it; to rescue them first, see \"Deleted and replaced stores\" in the manual's \
-    repairs.md";
+    only in its process, and are lost when that ends; to rescue them first, see \"Deleted and replaced stores\" in the \
+    manual's repairs.md";
 
 /// How long a command waits for all its addresses together.
 const TIMEOUT: Duration = Duration::from_secs(2);

@@ -40,3 +40,17 @@ fn a_file_that_expects_the_failure_passes_in_silence() {
 
     assert_eq!(passed.stderr, "");
 }
+
+#[test]
+fn an_expected_failure_is_not_given_as_the_cause_of_another_difference() {
+    let cluster = Cluster::activated(1);
+    let script = "#! server 0 is down\n#! tool cloudhsm_mgmt_util\nlistUsers\n#! server 0 is back\n\
+        #! tool key_mgmt_util\nlistUsers\n";
+    let recorded = on_stopped(&cluster, "record --dev 1", script);
+    assert_has(&recorded.stderr, "cannot be reached");
+    fs::write(cluster.path("../a.transcript"), recorded.stdout.replace("app_user", "other")).unwrap();
+
+    let log = on_stopped(&cluster, "check a.transcript", "").with_code(1).stderr;
+
+    assert!(!log.contains("cannot be reached"), "{log}");
+}

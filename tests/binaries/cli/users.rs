@@ -128,7 +128,9 @@ fn a_wrong_password_reports_the_remaining_attempts_on_standard_error() {
 fn a_refused_login_names_the_variables_that_it_comes_from() {
     const NOTE: &str = "The credentials of the refused login come from CLOUDHSM_ROLE and CLOUDHSM_PIN\n";
     let fixture = Fixture::new(1);
-    for (pin, is_refused) in [("alice:stale_one", true), ("nobody:stale_one", true), (ALICE.1, false)] {
+    for (pin, is_refused) in
+        [("alice:stale_one", true), ("nobody:stale_one", true), ("alice:crypto123", false)]
+    {
         let mut program = fixture.program(&["key", "list"]);
         let output = run(program.env("CLOUDHSM_ROLE", ALICE.0).env("CLOUDHSM_PIN", pin), "");
 
@@ -137,7 +139,8 @@ fn a_refused_login_names_the_variables_that_it_comes_from() {
     }
 
     let typed = "login --username alice --role crypto-user --password stale_one\n";
-    let output = run(fixture.program(&["interactive"]).env("CLOUDHSM_PIN", ALICE.1), typed).with_code(1);
+    let output =
+        run(fixture.program(&["interactive"]).env("CLOUDHSM_PIN", "alice:crypto123"), typed).with_code(1);
     assert!(!output.stderr.contains("CLOUDHSM_PIN"), "{}", output.stderr);
 }
 

@@ -7,6 +7,10 @@ use testutils::process::{Exited, PROMPT, Process, cli, console, kmu, run, utf8};
 
 const UNCHANGED: &str = "no earlier command was undone, and no later command was run";
 
+/// A script whose comparison in line 6 finds a difference.
+const DIFFERING: &str = "#! setup createUser CU alice password1\nloginHSM CO admin password1\n\
+    server 1\ndeleteUser CU alice\nexit\ncompareHSM\nlistUsers\n";
+
 /// Runs the console on a test cluster. `script` is both the file `m.txt` and standard input.
 fn play(arguments: &[&str], script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
@@ -58,7 +62,7 @@ fn a_log_tells_a_script_that_has_stopped_from_one_that_went_on() {
 fn the_line_is_true_for_every_way_in_which_a_script_stops() {
     let file = &["-f", "m.txt"][..];
     let mixed = &["-c", "listUsers", "-c", "", "-f", "m.txt", "-c", "nonsense", "-c", "listUsers"][..];
-    let one_failure = "1 of 2 commands failed, first at m.txt:2; ";
+    let at_prompt = "m.txt:2, after the directive at m.txt:3";
     for (arguments, script, code, before, place) in [
         (mixed, "listUsers\nquit\n", 1, "", "-c:3"),
         (mixed, "# Nothing.\n\nnonsense\n", 1, "", "m.txt:3"),
@@ -67,10 +71,19 @@ fn the_line_is_true_for_every_way_in_which_a_script_stops() {
         (&["-f", "m.txt", "-c", "user list"], "listUsers\n#! tool cloudhsm-cli\nuser \\\n", 1, "", "m.txt:3"),
         (file, "listUsers\n#! setup nonsense\n\n# Next.\nlistUsers\n", 2, "", "m.txt:2"),
         (file, "listUsers\nquit\n#! setup nonsense\n#! tool key_mgmt_util\nlistUsers\n", 2, "", "m.txt:3"),
-        (&[], "listUsers\n#! server 1 is down\n#! tool cloudhsm_mgmt_util\nlistUsers\n", 3, "", "stdin:3"),
+        (&[], "listUsers\n#! server all is down\n#! tool key_mgmt_util\nlistUsers\n", 3, "", "stdin:3"),
         (file, "listUsers\n#! server 1 is down\nlistUsers\nlistUsers\n", 4, "", "m.txt:3"),
-        // The directive runs at the prompt of the command above it, which then finds no answer.
-        (file, "listUsers\ncreateUser CU a password1\n#! setup listUsers\n", 1, one_failure, "m.txt:3"),
+        (file, DIFFERING, 4, "", "m.txt:6"),
+        // The directive runs at the prompt of the command above it.
+        (file, "listUsers\ncreateUser CU a password1\n#! setup listUsers\n", 1, "", at_prompt),
+        (file, "listUsers\ncreateUser CU a password1\n#! setup listUsers\ny\nlistUsers\n", 1, "", at_prompt),
+        (
+            &[],
+            "listUsers\nnonsense\n#! setup nonsense\n",
+            2,
+            "1 of 2 commands failed, first at stdin:2; ",
+            "stdin:3",
+        ),
         (
             &[],
             "nonsense\n#! options --on-error stop\nlistUsers\nnonsense\nlistUsers\n",
@@ -123,6 +136,7 @@ fn a_run_without_a_failure_or_with_only_one_command_has_no_such_line() {
         (&[][..], "listUsers\n#! tool key_mgmt_util\nlistUsers\n#! tool cloudhsm-cli\n", 0),
         (&["--allow-unreachable", "--fault", "server 1 refuses"], "listUsers\nlistUsers\n", 4),
         (&["-f", "m.txt"], "\nnonsense\nlistUsers\n", 1),
+        (&[], DIFFERING, 4),
         (&[], "nonsense\nquit\n", 1),
         (&[], "#! setup nonsense\nlistUsers\n", 2),
     ] {
@@ -154,4 +168,23 @@ fn a_signal_names_the_last_command_whether_one_is_running_or_not() {
         assert_eq!(ended.signal, Some(15));
         assert_eq!(summary(&ended), expected.as_deref(), "{lines}");
     }
+}
+
+#[test]
+fn a_signal_during_the_wait_for_other_programs_interrupts_no_script() {
+    let home = tempfile::tempdir().unwrap();
+    let start = || Process::start(console(&["--dev", "1", "--dev-dir", "cluster"]).current_dir(&home));
+    let mut host = start();
+    host.wait_for(PROMPT);
+    let mut guest = start();
+    guest.wait_for(PROMPT);
+
+    host.send("listUsers\nnonsense\nquit\n");
+    host.wait_for_log("Ctrl-C ends it now");
+    host.signal("-TERM");
+
+    assert_eq!(
+        summary(&host.wait()).unwrap(),
+        "1 of 2 commands failed, first at stdin:2; the script was not stopped"
+    );
 }

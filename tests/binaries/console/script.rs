@@ -25,7 +25,7 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     let continued = play(&cluster, &["-f", file, "--on-error", "continue"], "").with_code(1);
     assert_eq!(continued.stdout.matches("Number of users found").count(), 2, "{}", continued.stdout);
     let options = play(&cluster, &["-c", "listUsers", "-c", "xyzzy", "-c", "listUsers"], "").with_code(1);
-    assert_eq!(options.stderr, "-c:2: unknown command\n");
+    assert!(options.stderr.starts_with("-c:2: unknown command\nstopped at -c:2;"), "{}", options.stderr);
     let piped = play(&cluster, &["--on-error", "stop"], "\nxyzzy\nlistUsers\n").with_code(1);
     assert!(!piped.stdout.contains("Number of users found"), "{}", piped.stdout);
     assert_eq!(piped.stderr, "stdin:2: unknown command\n");
@@ -218,7 +218,9 @@ fn invalid_utf8_is_reported_in_every_mode() {
             let stdout = String::from_utf8(session.stdout).unwrap();
             let stderr = String::from_utf8(session.stderr).unwrap();
             assert_eq!(session.status.code(), Some(1), "{stdout}");
-            assert_eq!(stderr, format!("{name}:2: the line is not valid UTF-8\n"));
+            let [error, summary] = stderr.lines().collect::<Vec<_>>()[..] else { panic!("{stderr}") };
+            assert_eq!(error, format!("{name}:2: the line is not valid UTF-8"));
+            assert!(summary.contains(&format!(" at {name}:2;")), "{summary}");
             assert!(stdout.contains("Line ignored: not valid UTF-8"), "{stdout}");
         }
     }

@@ -50,15 +50,15 @@ fn a_login_that_one_server_has_refused_is_not_offered_again_until_it_is_repaired
     let output = play(&format!(
         "{MISSED_CHANGE}loginHSM CO admin password2\n{repair}findAllKeys 0 0\nloginHSM CO admin password2\ncompareHSM"
     ));
-    assert!(output.stderr.ends_with("on server 1: loginHSM CO admin -hpswd\n"), "{}", output.stderr);
+    assert!(output.above_summary().ends_with("on server 1: loginHSM CO admin -hpswd\n"), "{}", output.stderr);
 }
 
 #[test]
 fn a_mistyped_password_is_not_said_to_differ() {
     for login in ["loginHSM CO admin mistyped1", "server 1\nloginHSM CO admin mistyped1"] {
-        let log =
-            play(&format!("loginHSM CO admin password1\n{login}\nserver 1\nlogoutHSM\nfindAllKeys 0 0"))
-                .stderr;
+        let ended =
+            play(&format!("loginHSM CO admin password1\n{login}\nserver 1\nlogoutHSM\nfindAllKeys 0 0"));
+        let log = ended.above_summary();
         assert!(!log.contains("differs") && log.ends_with("loginHSM CO admin -hpswd\n"), "{log}");
     }
 }

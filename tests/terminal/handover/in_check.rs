@@ -158,7 +158,7 @@ fn a_single_command_for_the_clone_can_be_typed_as_the_page_has_it() {
         $ CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:password1 cloudhsm-cli key list --cluster-id clone\n";
     let home = Home::with(&[SETUP, ("tests/page.md", page)]);
     let mut session = home.start("check --prompt=6 tests/page.md");
-    wait_for_handover(&mut session, CLI.prompt);
+    assert_has(&wait_for_handover(&mut session, CLI.prompt), "logs in with the page's variables");
 
     assert_has(&enter(&mut session, "key list --cluster-id clone", "alice@clone > "), r#""error_code": 0"#);
     enter(&mut session, "logout --cluster-id clone", CLI.prompt);
@@ -189,7 +189,7 @@ fn without_a_command_to_stop_at_there_is_no_prompt() {
             "a pipe or a device is used before",
         ),
         (format!("{login}#! setup nonsense\n{login}"), "--prompt", 2, "the check has not finished"),
-        (format!("#! server 0 refuses\n{login}"), "--prompt", 1, "no command that has run differs"),
+        (format!("#! server 0 refuses\n{login}"), "--prompt", 1, "the difference is not in the output"),
         ("listUsers\n".to_owned(), "--prompt", 2, "the file cannot be played"),
     ] {
         let home = Home::with(&[("a.transcript", &format!("#! cluster 1\n{text}"))]);

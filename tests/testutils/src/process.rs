@@ -253,6 +253,13 @@ impl Drop for Process {
 }
 
 impl Exited {
+    /// Returns standard error without its last line, which must be the summary of a script that went on after a failure.
+    #[track_caller]
+    pub fn above_summary(&self) -> &str {
+        assert!(self.stderr.ends_with("; the script was not stopped\n"), "{}", self.stderr);
+        &self.stderr[..=self.stderr.trim_end().rfind('\n').unwrap()]
+    }
+
     /// Asserts the exit code, and shows the output if it differs.
     #[track_caller]
     pub fn with_code(self, code: i32) -> Self {

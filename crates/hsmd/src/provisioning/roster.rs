@@ -89,7 +89,11 @@ pub enum RosterError {
     NoSuchMember(String, String),
     #[error("{0} is the last member; to remove the cluster, delete its directory")]
     LastMember(String),
-    #[error("{}: this HSM is running; stop it before you remove it", .0.display())]
+    #[error(
+        "{}: this HSM is running. If its files were replaced meanwhile, its latest users and keys may exist only in its \
+         process; to rescue them first, see the manual's repairs.md. Then stop it before you remove it",
+        .0.display()
+    )]
     Running(PathBuf),
     #[error("{}:{} is the address of another member", .0.hostname, .0.port)]
     AddressTaken(Member),

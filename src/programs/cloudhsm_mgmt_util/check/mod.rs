@@ -115,7 +115,7 @@ out, or if the page has switched clusters. Without --strict, some omissions abov
 Examples:
   cloudhsm_mgmt_util check --strict runbooks
   cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
-  cloudhsm_mgmt_util check --prompt=17 runbook.md
+  cloudhsm_mgmt_util check --prompt leaver.transcript
 
 docs/transcripts.md and docs/runbooks.md are the guides, and docs/reference/check.md explains wildcards and reports.";
 
@@ -392,7 +392,10 @@ impl CheckArguments {
         if file.is_regular() {
             checked.case.first_play = FirstPlay::of(&played, file.runbook.as_ref());
         }
-        checked.failed_start.clone_from(&played.failed_start);
+        // If all of a file's commands have run, then the file expects one of its sessions not to start.
+        if played.commands == 0 || !played.unplayed.is_empty() {
+            checked.failed_start.clone_from(&played.failed_start);
+        }
         checked.case.diff = played.diff(&file.name);
         checked.case.conclude(verdict, findings);
         checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;

@@ -40,9 +40,9 @@ enum NoPrompt {
     Invalid,
     #[error("no command differs; --prompt=LINE chooses one")]
     NoDifference,
-    #[error("no command that has run differs")]
+    #[error("the difference is not in the output of a command that has run")]
     OtherDifference,
-    #[error("the check has not finished; --prompt=LINE chooses a command above the error")]
+    #[error("the check has not finished; if an error has a line, --prompt=LINE can stop above it")]
     Unfinished,
     #[error("a pipe or a device is used before line {0}, and cannot be used again")]
     Unrepeatable(usize),

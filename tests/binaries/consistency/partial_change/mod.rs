@@ -194,7 +194,8 @@ fn a_suggested_login_has_a_second_factor_only_if_that_user_needs_one() {
     ] {
         let script =
             [table::USERS, table::MIA, table::AS_MIA, lines, "\nserver 1\nlogoutHSM\nfindAllKeys 0 0"];
-        let log = play(&answered(&script.concat())).stderr;
+        let ended = play(&answered(&script.concat()));
+        let log = ended.above_summary();
         assert!(log.ends_with(&format!("Log in first: {login}\n")), "{lines}: {log}");
     }
 }
