@@ -1,7 +1,7 @@
 //! What users' test suites do: set up a cluster, inject faults, move it, and reach it from another container.
 
-use testutils::environment::clean_command;
 use testutils::needs;
+use testutils::privileges::may_unshare;
 
 use crate::shell::{exec, shell};
 
@@ -103,9 +103,8 @@ fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
 #[test]
 fn a_client_in_another_network_namespace_needs_only_the_bundle() {
     needs!("ip", "pkcs11-tool");
-    let probe = clean_command("unshare").args(["--map-root-user", "--net", "true"]).status();
-    if !probe.is_ok_and(|status| status.success()) {
-        return testutils::tools::skip("network namespaces are not allowed");
+    if !may_unshare(&["--net"]) {
+        return;
     }
     let output =
         shell(r#"unshare --map-root-user --net bash -eu "$PROJECT/tests/applications/two_containers.sh""#);

@@ -9,6 +9,7 @@ mod guarantees;
 mod layers;
 mod paths;
 mod removals;
+mod skips;
 mod test_programs;
 mod vocabulary;
 

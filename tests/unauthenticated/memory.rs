@@ -8,8 +8,9 @@ use std::os::unix::process::CommandExt;
 
 use rustix::process::geteuid;
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::privileges::{Capability, has_capability};
 use testutils::process::{Process, hsmd, inspectable_hsmd, utf8, wait_until};
-use testutils::tools::skip;
+use testutils::tools::skip_for_privilege;
 
 const PASSWORDS: [&str; 4] = [CO_PASSWORD, "canaryalice1", "canarybob2", "canarywrong3"];
 
@@ -32,7 +33,7 @@ fn the_daemon_keeps_no_password_after_a_session() {
         ))
         .with_code(1);
     wait_until(|| has_no_connections(&metrics));
-    let Some(memory) = memory(&daemon) else { return skip(UNREADABLE) };
+    let Some(memory) = memory(&daemon) else { return skip_for_privilege(UNREADABLE) };
     assert!(count(&memory, b"Argon2") > 0 || count(&memory, b"argon2id") > 0, "it is not the memory of hsmd");
     let copies = PASSWORDS.map(|password| count(&memory, password.as_bytes()));
     assert_eq!(copies, [0; 4]);
@@ -47,7 +48,7 @@ fn a_running_console_keeps_no_frame_with_a_password() {
     console.command(&format!("loginHSM CO admin {}", PASSWORDS[0]));
     console.command(&format!("createUser CU alice {}\ny", PASSWORDS[1]));
     console.command(&format!("changePswd CU alice {}\ny", PASSWORDS[2]));
-    let Some(memory) = memory(&console) else { return skip(UNREADABLE) };
+    let Some(memory) = memory(&console) else { return skip_for_privilege(UNREADABLE) };
     // In a frame, a password follows the user's name and the password's length.
     assert!(count(&memory, b"alice") > 0, "it is not the memory of the console");
     for (name, password) in [("admin", PASSWORDS[0]), ("alice", PASSWORDS[1]), ("alice", PASSWORDS[2])] {
@@ -68,6 +69,9 @@ fn the_daemon_disables_core_dumps_and_is_not_dumpable() {
     let mut command = hsmd(&["run", utf8(&cluster.path(""))]);
     if geteuid().is_root() {
         // Without another group, the owner checked below would be root in any case.
+        if !has_capability(Capability::SetGid) {
+            return skip_for_privilege("root may not change its group");
+        }
         command.gid(65534);
     }
     let daemon = Process::start(&mut command);

@@ -28,9 +28,10 @@ table=(
     text 640 'hsmd cluster bundle --dir other --out out'
 )
 
-# Root must obey the modes, too.
+# A user who may override the modes, as root usually may, must obey them too.
+install -m 400 empty read-only
 without_privileges() {
-    [ "$(id -u)" != 0 ] || set -- setpriv --inh-caps=-all --bounding-set=-all "$@"
+    [ ! -w read-only ] || set -- setpriv --inh-caps=-all --bounding-set=-all "$@"
     "$@"
 }
 export -f cmu kmu
@@ -50,7 +51,8 @@ prepare() {
         hard) ln real $file ;;
         owned | closed) mv real $file && ln -s $file real ;;
     esac
-    [[ $2 != owned || $(id -u) != 0 ]] || chown 12345:12345 $file
+    # Without the privilege to give a file away, the owner to preserve is the test's own user.
+    [ "$2" != owned ] || chown --quiet 12345:12345 $file || true
     [ "$2" != closed ] || chmod u-w out
 }
 

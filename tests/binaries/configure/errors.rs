@@ -3,11 +3,10 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::Command;
 
 use testutils::cluster::Cluster;
-use testutils::environment::clean_command;
-use testutils::process::{assert_installed, configure, run, utf8};
+use testutils::privileges::bound_by_modes;
+use testutils::process::{configure, run, utf8};
 
 use super::Files;
 
@@ -81,9 +80,8 @@ fn an_unwritable_directory_is_reported() {
     for (path, mode) in [(files.client.as_path(), 0o444), (&files.console, 0o444), (files.dir(), 0o555)] {
         fs::set_permissions(path, fs::Permissions::from_mode(mode)).unwrap();
     }
-    let copy = tempfile::tempdir().unwrap();
     let before = files.snapshot();
-    let mut command = unprivileged(copy.path());
+    let mut command = bound_by_modes("configure");
     command.args(["-a", "10.7.7.7", "--client-config", utf8(&files.client)]);
     command.args(["--cmu-config", utf8(&files.console)]);
     let error = run(&mut command, "");
@@ -94,22 +92,6 @@ fn an_unwritable_directory_is_reported() {
     let reason = format!("configure: {}: cannot be replaced: Permission denied", files.client.display());
     assert!(error.stderr.starts_with(&reason), "{}", error.stderr);
     assert_eq!(files.snapshot(), before);
-}
-
-/// Returns `configure` for a user who, unlike root, is subject to file permissions.
-fn unprivileged(dir: &Path) -> Command {
-    if !rustix::process::geteuid().is_root() {
-        return configure(&[]);
-    }
-    assert_installed("setpriv");
-    fs::set_permissions(dir, fs::Permissions::from_mode(0o755)).unwrap();
-    let program = dir.join("configure");
-    // Copy in another process, because a file that this process has open for writing cannot be executed.
-    let copied = clean_command("cp").args([env!("CARGO_BIN_EXE_configure"), utf8(&program)]).status();
-    assert!(copied.unwrap().success());
-    let mut command = clean_command("setpriv");
-    command.args(["--reuid=65534", "--clear-groups", utf8(&program)]);
-    command
 }
 
 #[test]

@@ -5,13 +5,14 @@ use std::net::TcpStream;
 use std::os::unix::fs::{MetadataExt, chown, symlink};
 use std::os::unix::net::UnixDatagram;
 
-use rustix::process::{Pid, geteuid, getsid};
+use rustix::process::{Pid, getsid};
 use serde_json::Value;
 use testutils::background::BackgroundDaemons;
 use testutils::cluster::{Cluster, listed_users, unused_net};
 use testutils::needs;
 use testutils::process::{
-    PROMPT, Process, console, hsmd, program_path, quoted, send_signal, utf8, wait_until,
+    PROMPT, Process, console, hsmd, inspectable_hsmd, program_path, quoted, run, send_signal, utf8,
+    wait_until,
 };
 use testutils::socket::listen;
 
@@ -195,22 +196,26 @@ fn a_daemon_keeps_nothing_of_its_caller() {
 
     let pid = Pid::from_raw(id.cast_signed());
     assert_eq!(getsid(pid).ok(), pid, "it has left the terminal's session");
-    // Only root can see the working directory of a daemon.
-    if let Ok(directory) = fs::read_link(format!("/proc/{id}/cwd")) {
-        assert_eq!(utf8(&directory), "/");
-    }
     beside(&cluster, "hsmd stop cluster").with_code(0);
     assert!(!cluster.path("hsm0/control.sock").exists());
     assert!(manager.recv(&mut [0; 64]).is_err(), "the caller's service manager was notified");
 }
 
 #[test]
+fn a_daemon_leaves_the_working_directory_of_its_caller() {
+    let cluster = Cluster::new(1);
+    let Some(mut start) = inspectable_hsmd(&["start", utf8(&cluster.path(""))]) else { return };
+
+    let id = process_ids(&run(&mut start, "").with_code(0).stdout)[0];
+
+    assert_eq!(utf8(&fs::read_link(format!("/proc/{id}/cwd")).unwrap()), "/");
+}
+
+#[test]
 fn the_log_is_appended_to_and_private_to_the_owner_of_the_hsm() {
     let cluster = Cluster::new(1);
-    if geteuid().is_root() {
-        // This fails in a user namespace that has no other user.
-        let _ = chown(cluster.path("hsm0"), Some(1234), Some(5678));
-    }
+    // Without the privilege to give a directory away, the HSM's owner remains the test's own user.
+    let _ = chown(cluster.path("hsm0"), Some(1234), Some(5678));
 
     beside(&cluster, "umask 0; hsmd start cluster; hsmd stop cluster; hsmd start cluster").with_code(0);
 

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use testutils::cluster::{CO_PASSWORD, Cluster, listed_users};
 use testutils::environment::clean_command;
+use testutils::privileges::{bound_by_modes, may_unshare};
 use testutils::process::{Process, hsmd, kmu, program_path, run, utf8, wait_until};
-use testutils::tools::skip;
 
 use crate::daemon::metrics::{endpoint, get, page};
 
@@ -194,8 +194,8 @@ fn requests_to_a_suspended_hsmd_time_out() {
 fn an_hsm_on_a_read_only_file_system_can_be_read_but_not_run() {
     let cluster = Cluster::activated(1);
     cluster.run().kill();
-    if run(clean_command("unshare").args(["--map-root-user", "--mount", "true"]), "").code != Some(0) {
-        return skip("mount namespaces are not allowed");
+    if !may_unshare(&["--mount"]) {
+        return;
     }
     let script = r#"mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@""#;
     let with_read_only_mount = |arguments: &[&str]| {
@@ -217,11 +217,8 @@ fn an_hsm_with_an_unwritable_store_can_be_read_but_not_run() {
 
 /// Returns `hsmd` without root's capability to override file permissions.
 fn unprivileged(arguments: &[&str]) -> Command {
-    if !rustix::process::getuid().is_root() {
-        return hsmd(arguments);
-    }
-    let mut command = clean_command("setpriv");
-    command.args(["--bounding-set=-dac_override", env!("CARGO_BIN_EXE_hsmd")]).args(arguments);
+    let mut command = bound_by_modes("hsmd");
+    command.args(arguments);
     command
 }
 

@@ -34,7 +34,7 @@ fn the_example_runs_with_the_command_of_the_manual_on_a_read_only_installation()
         assert!(fs::read_to_string(page).unwrap().contains(command), "{page}");
     }
     let ran = with_package(
-        &format!(r#"mount -o remount,ro /opt; cd "$SOURCE/examples/aws_script"; {command}"#),
+        &format!(r#"mount -o remount,bind,ro /opt; cd "$SOURCE/examples/aws_script"; {command}"#),
         "",
     );
     let ran = ran.with_code(0);

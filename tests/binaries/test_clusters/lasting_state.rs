@@ -123,7 +123,7 @@ fn the_first_configure_of_a_source_build_leads_to_a_working_console() {
 fn what_is_added_to_a_cluster_belongs_to_the_owner_of_its_hsms() {
     let script = r#"hsmd cluster init --dir c --nodes 2 >&2
         cloudhsm-cli --dev-dir c cluster activate --password password1 >&2
-        [ "$(id -u)" -ne 0 ] || chown -R 1234:5678 c/*
+        chown -R 1234:5678 c/* 2>/dev/null || true
         hsmd cluster add-member --dir c >&2
         hsmd cluster remove-member --dir c hsm0 >&2
         id=$(hsmd zeroize c/hsm1 | grep -o 'hsm-[a-z0-9]*')

@@ -1,6 +1,5 @@
 //! `examples/recovery/with-aws.sh` loses no CA that it finds in its directory.
 
-use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::{env, fs};
 
@@ -16,8 +15,8 @@ const AWS: &str = "case $* in *Hsms*) echo ACTIVE ;; *) echo UNINITIALIZED ;; es
 /// Runs the example in `home`, and returns its standard error.
 fn run_example(home: &Path) -> String {
     let programs = tempfile::tempdir().unwrap();
-    symlink("/bin/true", programs.path().join("hsmd")).unwrap();
-    run(clean_command("sh").args(["-c", "cat >aws; chmod +x aws"]).current_dir(&programs), AWS).with_code(0);
+    let create = "cat >aws; echo true >hsmd; chmod +x aws hsmd";
+    run(clean_command("sh").args(["-c", create]).current_dir(&programs), AWS).with_code(0);
     let path = format!("{}:{}", utf8(programs.path()), env::var("PATH").unwrap());
     run(clean_command("examples/recovery/with-aws.sh").arg(home).env("PATH", path), "").stderr
 }

@@ -52,6 +52,7 @@ pub mod environment;
 pub mod family;
 pub mod older_hsm;
 pub mod openssl;
+pub mod privileges;
 pub mod process;
 pub mod random;
 pub mod raw_client;

@@ -11,7 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::capture::Capture;
 use crate::environment::clean_command;
-use crate::tools::skip;
+use crate::privileges::{Capability, has_capability, may_unshare};
 use crate::wait::wait_for;
 pub use crate::wait::{poll, poll_for, wait_limit, wait_until};
 
@@ -42,14 +42,13 @@ pub fn hsmd(arguments: &[&str]) -> Command {
 
 /// Returns `hsmd` such that the test may read its files in `/proc`, or skips the test.
 ///
-/// The daemon is not dumpable, so that takes a capability. Root has it, and any user has it in a user namespace of their
-/// own.
+/// The daemon is not dumpable, so that takes `CAP_SYS_PTRACE`. A user who lacks that capability still has it over the
+/// processes in a user namespace of their own.
 pub fn inspectable_hsmd(arguments: &[&str]) -> Option<Command> {
-    if rustix::process::geteuid().is_root() {
+    if has_capability(Capability::SysPtrace) {
         return Some(hsmd(arguments));
     }
-    if run(clean_command("unshare").args(["--map-root-user", "true"]), "").code != Some(0) {
-        skip("user namespaces are not allowed");
+    if !may_unshare(&[]) {
         return None;
     }
     let mut command = clean_command("unshare");

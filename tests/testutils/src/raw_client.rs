@@ -78,7 +78,7 @@ pub fn socket_address(cluster: &Cluster, node: u32) -> SocketAddr {
 pub fn raise_file_limit(needed: u64) -> bool {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     if maximum.is_some_and(|hard| hard < needed) {
-        crate::tools::skip(&format!("the hard limit on open files is below {needed}"));
+        crate::tools::skip_for_privilege(&format!("the hard limit on open files is below {needed}"));
         return false;
     }
     if current.is_some_and(|soft| soft < needed) {

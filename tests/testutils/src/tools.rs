@@ -1,9 +1,12 @@
-//! Skips tests whose tools are missing, except in CI.
+//! Skips tests that lack a tool or a privilege. In CI, a missing tool fails the test instead.
 
 use std::io::Write;
 use std::{env, fs, io, thread};
 
 use crate::environment::clean_command;
+
+/// The row of `tests/tools.txt` that probes for a privilege. Its programs are those of the row `mount`.
+const NAMESPACES: &str = "unshare";
 
 /// Returns from the test, and reports it as skipped, unless all these tools of `tests/tools.txt` are installed.
 #[macro_export]
@@ -19,16 +22,31 @@ macro_rules! needs {
 pub fn is_installed(tool: &str) -> bool {
     let row = include_str!("../../tools.txt").lines().find(|row| row.split(' ').next() == Some(tool));
     let probe = row.unwrap().splitn(3, '|').nth(2).unwrap().trim();
-    let is_installed = clean_command("sh").args(["-c", probe]).output().unwrap().status.success();
-    if !is_installed {
-        skip(&format!("{tool} of tests/tools.txt is not available: `{probe}` fails"));
+    if clean_command("sh").args(["-c", probe]).output().unwrap().status.success() {
+        return true;
     }
-    is_installed
+
+    if tool != NAMESPACES {
+        skip(&format!("{tool} of tests/tools.txt is not available: `{probe}` fails"));
+    } else if is_installed("mount") {
+        skip_for_privilege(&format!("namespaces are not allowed: `{probe}` fails"));
+    }
+    false
 }
 
-/// Reports the calling test as skipped, which Rust's test harness cannot do at run time. In CI, fails it.
+/// Reports the calling test as skipped. In CI, fails it.
 pub fn skip(reason: &str) {
-    assert!(env::var_os("CI").is_none(), "CI skips no test, but {reason}");
+    assert!(env::var_os("CI").is_none(), "CI skips a test only for a privilege, but {reason}");
+    report_skipped(reason);
+}
+
+/// Reports the calling test as skipped, also in CI, because no package can supply a privilege.
+pub fn skip_for_privilege(reason: &str) {
+    report_skipped(reason);
+}
+
+/// Rust's test harness cannot skip a test at run time, so this writes a line for `tests/run` to count.
+fn report_skipped(reason: &str) {
     let test = env::var("NEXTEST_TEST_NAME").ok().or_else(|| thread::current().name().map(str::to_owned));
     let line = format!("skipped {}: {reason}\n", test.unwrap_or_default());
     // Not `eprintln!`: the harness hides that for a test that passes.
