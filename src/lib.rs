@@ -8,7 +8,7 @@
 //!
 //! 0. The **program** reads its configuration, opens the [`console`], and has a [`testbed::Testbed`] connect the
 //!    session. Despite its name, the testbed also connects to real clusters.
-//! 1. The **command loop**, [`shell::run_observed`], prints the prompt and reads `createUser CU alice …`.
+//! 1. The **command loop**, `run_commands` in [`shell`], prints the prompt and reads `createUser CU alice …`.
 //! 2. The **dispatcher**, [`shell::Shell::run_line`], finds the name in [`cmu::COMMANDS`], parses the arguments by that
 //!    command's declaration, and runs its action, which asks for confirmation and builds a
 //!    [`protocol::user::CreateUser`].

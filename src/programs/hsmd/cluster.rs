@@ -29,6 +29,10 @@ use crate::programs::only_for_this_run;
 #[derive(Subcommand)]
 pub(super) enum Command {
     /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
+    #[command(after_help = "\
+For a cluster that begins with the users and keys of a setup file, run these commands instead:
+  cloudhsm_mgmt_util --dev 3 --dev-dir DIR --setup FILE -c quit
+  hsmd start DIR")]
     Init {
         #[command(flatten)]
         dir: PathArgument<NewDirectory>,

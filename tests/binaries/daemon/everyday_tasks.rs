@@ -1,4 +1,4 @@
-//! The README's table of tasks for a lasting cluster works row by row.
+//! The README's table of tasks for a lasting cluster works row by row, and so does the recipe in the help.
 
 use std::fs;
 
@@ -40,4 +40,24 @@ fn the_commands_of_the_table_work_in_their_order() {
     for result in ["FILE: backup of hsm-", "are the same on servers 0-3", "Symmetric Key Created"] {
         assert!(ended.stdout.contains(result), "{result}: {}", ended.stdout);
     }
+}
+
+#[test]
+fn the_help_of_cluster_init_leads_to_a_lasting_cluster_with_users_and_keys() {
+    needs!("ip", "unshare");
+    let home = Cluster::new(1);
+    let help = beside(&home, "hsmd cluster init --help").with_code(0).stdout;
+    let (_, commands) = help.split_once("instead:\n").unwrap();
+    let manual = fs::read_to_string("docs/hsms/hsmd.md").unwrap();
+    assert!(commands.lines().all(|command| manual.contains(command.trim())), "{commands}");
+    let script = format!(
+        "PATH=$PATH:/usr/sbin; ip link set lo up\n{commands}
+         cloudhsm_mgmt_util DIR -c 'loginHSM CO admin password1' -c compareHSM; hsmd stop DIR"
+    );
+    fs::write(home.path("../script"), script).unwrap();
+    fs::copy("examples/clone_setup.txt", home.path("../FILE")).unwrap();
+
+    let ended = beside(&home, "unshare --map-root-user --net sh -e script").with_code(0);
+
+    assert!(ended.stdout.contains("2 users and 1 key are the same"), "{}", ended.stdout);
 }
