@@ -10,6 +10,9 @@ const MAX_TYPOS: usize = 2;
 
 /// What a tool's grammar says about a line.
 pub(crate) trait LineRules {
+    /// Returns whether the tool passes over the line as empty. The tools differ on characters such as a no-break space.
+    fn is_blank(&self, line: &str) -> bool;
+
     /// Returns whether the line is a valid command with its full name. No other line is certain not to be a password.
     fn is_whole_command(&self, line: &str) -> bool;
 

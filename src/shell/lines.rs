@@ -42,6 +42,10 @@ impl Tool {
 }
 
 impl LineRules for Tool {
+    fn is_blank(&self, line: &str) -> bool {
+        if *self == Self::Cli { line.trim().is_empty() } else { split(line).is_none() }
+    }
+
     fn is_whole_command(&self, line: &str) -> bool {
         let first_word = |line| split(line).map_or("", |(word, _)| word);
         match (self, self.continued(line)) {

@@ -295,6 +295,9 @@ impl Piped {
         if status > SessionStatus::Partial {
             self.0.was_cut_short.set(true);
         }
+        if let Some(progress) = console.progress().filter(|_| status == SessionStatus::ConsoleLost) {
+            progress.note_lost_console();
+        }
         let operator = if self.0.driver == Driver::Person { Operator::Person } else { Operator::Script };
         status.report(tool.name(), operator)
     }

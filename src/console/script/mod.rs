@@ -219,7 +219,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             Input::Ended if self.is_halted || self.lost => {}
             Input::Ended => self.progress.note_end(),
             Input::Given(_) if self.is_quitting => self.progress.note_end(),
-            Input::Given(line) if line.trim().is_empty() => {}
+            Input::Given(line) if self.is_blank(line) => {}
             Input::Given(_) | Input::Interrupted => self.progress.note_command(self.place(self.line_number)),
         }
     }

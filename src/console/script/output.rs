@@ -48,6 +48,10 @@ impl<R, W> Script<R, W> {
         has_result || self.line_number.saturating_sub(closed_at) > MAX_SKIPPED
     }
 
+    pub(super) fn is_blank(&self, line: &str) -> bool {
+        self.passwords.rules.as_ref().is_some_and(|rules| rules.is_blank(line))
+    }
+
     pub(super) fn is_quit(&self, line: &str) -> bool {
         self.passwords.rules.as_ref().is_some_and(|rules| rules.is_quit(line))
     }

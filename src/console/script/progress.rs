@@ -47,6 +47,8 @@ enum Position {
     Directive,
     /// Found `quit`, or the end of its input.
     End,
+    /// Lost its input or output, for example because a pipe was closed.
+    Lost,
 }
 
 /// A failed command may have rolled its own change back, so this speaks only of the earlier commands.
@@ -108,6 +110,10 @@ impl Progress {
         }
     }
 
+    pub(crate) fn note_lost_console(&self) {
+        self.state().position = Position::Lost;
+    }
+
     /// Notes that the last session has ended, so that a later signal interrupts no script.
     pub(crate) fn finish(&self) {
         self.state().is_over = true;
@@ -116,6 +122,9 @@ impl Progress {
     /// Returns the line that says where a script with a failure has ended. Only the first summary is returned.
     pub(crate) fn take_summary(&self) -> Option<String> {
         let state = self.take_state()?;
+        if state.position == Position::Lost {
+            return Some(state.describe_failures() + &state.describe_last_command());
+        }
         let is_at_first_command = state.commands == 1 && state.position != Position::Directive;
         let has_failed =
             state.failures > 0 || matches!(state.position, Position::Stopped | Position::Directive);
@@ -152,10 +161,7 @@ impl Progress {
         // If the last command was still running, the signal itself may have made it fail.
         let has_own_failure = state.has_earlier_failure() || !is_at_command;
         let failures = if has_own_failure { state.describe_failures() } else { String::new() };
-        Some(format!(
-            "{failures}interrupted; the last command to run was {}, and {NOT_UNDONE}",
-            state.last_command
-        ))
+        Some(format!("{failures}interrupted; {}", state.describe_last_command()))
     }
 
     /// Returns the state for a summary, unless none is wanted or no command has begun. No later summary is wanted.
@@ -172,6 +178,10 @@ impl Progress {
 }
 
 impl State {
+    fn describe_last_command(&self) -> String {
+        format!("the last command to run was {}, and {NOT_UNDONE}", self.last_command)
+    }
+
     /// Returns whether a command before the last one has failed.
     fn has_earlier_failure(&self) -> bool {
         self.failures > usize::from(self.has_last_command_failed)

@@ -1,6 +1,8 @@
 //! A script that has failed, or that a signal ends, says in one last line where it stands.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::process::Stdio;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, PROMPT, Process, cli, console, kmu, run, utf8};
@@ -73,6 +75,8 @@ fn the_line_is_true_for_every_way_in_which_a_script_stops() {
         (file, "listUsers\nquit\n#! setup nonsense\n#! tool key_mgmt_util\nlistUsers\n", 2, "", "m.txt:3"),
         (&[], "listUsers\n#! server all is down\n#! tool key_mgmt_util\nlistUsers\n", 3, "", "stdin:3"),
         (file, "listUsers\n#! server 1 is down\nlistUsers\nlistUsers\n", 4, "", "m.txt:3"),
+        (file, "listUsers\nlistUsers\n\u{a0}\n", 1, "", "m.txt:3"),
+        (file, "listUsers\n#! tool key_mgmt_util\n\u{3000}\n", 1, "", "m.txt:3"),
         (file, DIFFERING, 4, "", "m.txt:6"),
         // The directive runs at the prompt of the command above it.
         (file, "listUsers\ncreateUser CU a password1\n#! setup listUsers\n", 1, "", at_prompt),
@@ -187,4 +191,30 @@ fn a_signal_during_the_wait_for_other_programs_interrupts_no_script() {
         summary(&host.wait()).unwrap(),
         "1 of 2 commands failed, first at stdin:2; the script was not stopped"
     );
+}
+
+#[test]
+fn a_script_whose_output_is_closed_names_the_last_command_that_has_run() {
+    for mut command in [console(&["--dev", "1"]), kmu(&["--dev", "1"])] {
+        let mut child =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let mut input = child.stdin.take().unwrap();
+        input.write_all(b"\nlistUsers\n").unwrap();
+        // Like `grep -q`, this closes the output at the first match.
+        assert!(
+            BufReader::new(child.stdout.take().unwrap())
+                .lines()
+                .any(|line| line.unwrap().contains("app_user"))
+        );
+        // The program may have ended already.
+        let _ = input.write_all(b"listUsers\n");
+        drop(input);
+
+        let ended = child.wait_with_output().unwrap();
+        assert_eq!(ended.status.code(), Some(1));
+        assert_eq!(
+            String::from_utf8(ended.stderr).unwrap().lines().last().unwrap(),
+            "the last command to run was stdin:2, and no earlier command was undone"
+        );
+    }
 }
