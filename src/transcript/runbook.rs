@@ -271,6 +271,7 @@ impl Prepared<'_> {
         );
         player.played_as = played_as;
         player.evaluation.on_warning = on_warning;
+        player.evaluation.has_lost_step = page.as_ref().is_some_and(|page| page.has_lost_step);
         Protection::assume_directories(form.assumes_directories());
 
         let mut bare = sessions::play(player, turns, testbed, stop_rule, pause).map_err(|mut error| {

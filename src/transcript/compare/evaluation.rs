@@ -60,6 +60,8 @@ pub(crate) struct Evaluation {
     pub(crate) has_new_failure: bool,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
+    /// Whether the file is a page that is warned of a command that it leaves out.
+    pub(crate) has_lost_step: bool,
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
     /// its output.
     pub(crate) has_command: bool,
@@ -96,6 +98,7 @@ impl Evaluation {
             invented_answers: Vec::new(),
             has_new_failure: false,
             has_whole_banner: false,
+            has_lost_step: false,
             is_on_test_cluster: false,
             has_command: false,
             withheld_explanations: Vec::new(),

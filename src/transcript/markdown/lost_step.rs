@@ -43,6 +43,7 @@ impl Reader {
             .get(index)
             .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
         {
+            self.page.has_lost_step = true;
             self.page.note_unsafe_below(index + 1, Gap::IN_PROSE);
         }
     }
@@ -58,6 +59,7 @@ impl Reader {
             self.page.left_out.push((index + 1, LeftOut::Step));
         }
         self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
+        self.page.has_lost_step = true;
         self.page.note_unsafe_below(index + 1, gap);
         self.last_lost = Some(index);
     }

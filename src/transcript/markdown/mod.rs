@@ -92,6 +92,8 @@ pub(crate) struct Page {
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
+    /// Whether one of the warnings is of a valid command that does not run.
+    pub(super) has_lost_step: bool,
     /// The values that `#! var` gives to placeholders.
     pub(super) variables: Vec<Assignment>,
     /// Whether a comment has `#! cluster`, valid or not.

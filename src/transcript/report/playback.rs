@@ -8,6 +8,7 @@ use super::diff::{OutputStarts, first_changed_command, first_difference, unified
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
+use crate::outcome::Outcome;
 use crate::outcome::{CommandResult, Unstable};
 use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
@@ -93,8 +94,11 @@ impl Playback {
             UnmatchedOutput::all(&log, &findings, &evaluation.last_matches, &mut wildcards);
 
         // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
-        // Markdown page may show the whole startup banner of a tool.
-        let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
+        // Markdown page may show the whole startup banner of a tool. But if all commands of a page are left out by
+        // mistake, its banner is not what the page was meant to check.
+        let has_any_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
+        let banner_counts = evaluation.has_whole_banner && (has_any_command || !evaluation.has_lost_step);
+        let has_other_check = if form.counts_setup() { log.has_set_up } else { banner_counts };
         let text = new_text(&changes);
         // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use testutils::process::{console, run, send_signal, utf8};
+use testutils::process::{console, hsmd, program_path, quoted, run, send_signal, utf8};
 
 use super::page::{Page, assert_has, fenced};
 use super::{Kept, RUNBOOK, check};
@@ -64,6 +64,38 @@ fn quit_alone_checks_nothing_but_the_banner() {
             check(&["--dev", "1", Kept::new(lone).path()]).with_code(1).stderr.contains("it runs no command")
         );
     }
+}
+
+#[test]
+fn a_banner_saves_no_page_whose_commands_are_all_left_out_by_mistake() {
+    let whole = run(&mut console(&["--dev", "1"]), "quit\n").with_code(0).stdout;
+    let banner = fenced(whole.split_once("quit\n").unwrap().0);
+    let lost = fenced("deleteUser CU ghost");
+
+    for (below, code) in [
+        (lost.clone(), 1),
+        (lost.clone() + &fenced("aws-cloudhsm>quit"), 1),
+        (format!("<!-- #! run quit -->\n\n{lost}"), 1),
+        (String::new(), 0),
+        (fenced("ls -l"), 0),
+        (format!("<!-- #! skip -->\n{lost}"), 0),
+        (fenced("aws-cloudhsm>listUsers") + "Then:\n\n" + &lost, 0),
+    ] {
+        let report = Page::new(format!("<!-- #! cluster 1 -->\n{banner}Next:\n\n{below}")).report(&[], code);
+        assert_eq!(report.contains("it runs no command"), code == 1, "{report}");
+    }
+}
+
+#[test]
+fn a_pasted_screen_may_name_the_variables_of_a_refused_login() {
+    let login = "CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=app:stale_one cloudhsm-cli key list";
+    let script = login.replace("cloudhsm-cli", &quoted(program_path("cloudhsm-cli"))) + " 2>&1";
+    let screen = run(&mut hsmd(&["exec", "--", "sh", "-c", &script]), "").with_code(1).stdout;
+    assert_has(&screen, "come from CLOUDHSM_ROLE and CLOUDHSM_PIN");
+
+    let block = fenced(&format!("$ {login}")) + "<!-- #! output -->\n" + &fenced(&screen);
+    Page::with(&format!("<!-- #! setup createUser CU app password1 -->\n<!-- #! run -->\n{block}"))
+        .report(&[], 0);
 }
 
 /// Exports a key into the scratch directory, and then waits for a server.
