@@ -16,6 +16,11 @@ echo "security.provider.$((last + 1))=com.amazonaws.cloudhsm.jce.provider.CloudH
 hsms=(-J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -J-Djava.security.properties=java.security -J-classpath -Jmerged.jar
     -storetype CLOUDHSM -keystore store.p12 -storepass changeit)
 
+# The JDK hides the provider's exception, so only the log can name a stale password.
+HSM_PASSWORD=stale_one keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -keysize 256 2>refused && exit 1
+[ "$(grep --count 'HSM_USER and the environment variable HSM_PASSWORD' refused)" -eq 1 ]
+grep stale_one refused && exit 1
+
 keytool "${hsms[@]}" -genkeypair -alias CA -keyalg EC -dname CN=ca -ext bc:c
 keytool "${hsms[@]}" -genkeypair -alias Release -keyalg RSA -keysize 2048 -dname CN=release
 keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -keysize 256

@@ -30,12 +30,19 @@ impl JceCluster {
 
     pub(crate) fn execute(&self, operation: ClusterOperation) -> Result<JceResponse, JceError> {
         match operation {
-            ClusterOperation::LogIn { user, password } => {
+            ClusterOperation::LogIn { user, password, source } => {
                 // An HSM may have ended the previous login, and with it the session keys, without a `LogOut` from Java.
                 // Logging out removes those keys from the table.
                 self.log_out();
                 let password = String::from_utf8_lossy(password.expose());
-                self.client.log_in(&user, &password).map_err(|error| JceError::of_login(error, &password))?;
+                let logged_in = self.client.log_in(&user, &password);
+                // If the JDK loads the provider, as for `keytool`, it hides the exception, and only the log remains.
+                if let Err(error @ client::Error::Refused(_)) = &logged_in
+                    && !source.is_empty()
+                {
+                    tracing::warn!("The credentials of the refused login come from {source}: {error}");
+                }
+                logged_in.map_err(|error| JceError::of_login(error, &password))?;
                 Ok(JceResponse::None)
             }
             ClusterOperation::LogOut => {

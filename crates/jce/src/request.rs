@@ -43,6 +43,9 @@ pub(crate) enum ClusterOperation {
     LogIn {
         user: String,
         password: SecretBytes,
+        /// The variables or properties that have the credentials. It is empty if the application has supplied them.
+        #[serde(default)]
+        source: String,
     },
     LogOut,
     IsLoggedIn,

@@ -81,8 +81,8 @@ final class Cluster {
     return allowsEcdhWithoutKdf;
   }
 
-  void logIn(String user, byte[] password) {
-    call("LogIn", Map.of("user", user, "password", password));
+  void logIn(String user, byte[] password, String source) {
+    call("LogIn", Map.of("user", user, "password", password, "source", source));
   }
 
   void logOut() {

@@ -38,14 +38,12 @@ final class Login {
     String user = Cluster.setting("HSM_USER");
     String password = Cluster.setting("HSM_PASSWORD");
     if (user != null && password != null) {
+      String source = describe("HSM_USER") + " and " + describe("HSM_PASSWORD");
       try {
-        logIn(user, password.toCharArray());
+        logIn(user, password.toCharArray(), source);
       } catch (LoginException e) {
         // Programs compare the message with AWS's, so the settings are named in the stack trace.
-        e.addSuppressed(
-            new LoginException(
-                "The credentials come from %s and %s"
-                    .formatted(describe("HSM_USER"), describe("HSM_PASSWORD"))));
+        e.addSuppressed(new LoginException("The credentials come from " + source));
         throw e;
       }
       implicit = true;
@@ -70,7 +68,7 @@ final class Login {
     }
     AuthenticationStrategy credentials =
         requestCredentials(handler == null ? defaultHandler : handler);
-    logIn(credentials.getUsername(), credentials.getPassword());
+    logIn(credentials.getUsername(), credentials.getPassword(), "");
     implicit = false;
   }
 
@@ -78,12 +76,12 @@ final class Login {
     cluster.logOut();
   }
 
-  /** Logs in, and wipes the password. */
-  private void logIn(String user, char[] password) throws LoginException {
+  /** Logs in, and wipes the password. {@code source} names the settings that have it, if any. */
+  private void logIn(String user, char[] password, String source) throws LoginException {
     ByteBuffer encoded = UTF_8.encode(CharBuffer.wrap(password));
     byte[] bytes = Arrays.copyOf(encoded.array(), encoded.limit());
     try {
-      cluster.logIn(user, bytes);
+      cluster.logIn(user, bytes, source);
     } catch (RejectedException e) {
       throw switch (e.kind()) {
         case WRONG_CREDENTIALS -> e.as(reason -> wrongCredentials());
