@@ -11,6 +11,7 @@ mod key_text;
 mod lockout;
 mod output_file;
 mod reason;
+mod rescue;
 mod similar;
 mod start;
 mod tilde;
@@ -32,6 +33,9 @@ pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
+#[cfg(feature = "service")]
+pub(crate) use rescue::RESCUE_FIRST;
+pub(crate) use rescue::store_failure_hint;
 pub(crate) use similar::{did_you_mean, similar_user};
 pub(crate) use start::{start_advice, start_advice_after};
 pub(crate) use tilde::tilde_hint;

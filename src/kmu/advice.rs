@@ -2,7 +2,7 @@
 
 use super::{COMMANDS, Command, Session};
 use crate::command::{Kind, ParsedArgs};
-use crate::common::{ApprovalStatus, after_login, did_you_mean};
+use crate::common::{ApprovalStatus, after_login, did_you_mean, store_failure_hint};
 use client::cluster::Server;
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyHandle};
@@ -22,6 +22,10 @@ const KEY_PROTECTS_KEYS: &str = "\
 The key of -w, its pair or a copy is or was trusted, or a trusted RSA key has unwrapped it by plain OAEP.
 That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m 7) in place of plain OAEP (-m 8).";
 
+const UNFIT_FOR_WRAPPING: &str = "\
+The key of -w must suit the mechanism, which by default takes an AES key, and have the attributes that -h names.
+The key of -k must not be a public key, an ML-DSA key, or a copy or the pair of the key of -w.";
+
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {
     let (refusal, nodes) = session.refused.take()?;
@@ -30,6 +34,8 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     }
     let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
     let value = |kind| args.values().find(|(argument, _)| argument.kind == kind).map(|(_, word)| word);
+    let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);
+    let keys: Vec<_> = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle).collect();
 
     match refusal {
         Refusal::NotLoggedIn if command.name == "logoutHSM" => None,
@@ -62,12 +68,24 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             Some(session.with_dev_dir(advice.unwrap_or(CREATE_USER.to_owned()), "cloudhsm_mgmt_util"))
         }
         // A quorum has not approved the operation, but the HSM does not say for which of the keys.
-        Refusal::MxnAuthFailed => {
-            let handles = args.values().filter(|(argument, _)| argument.kind == Kind::Handle);
-            let mut keys = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle);
-            keys.find_map(|key| approval_advice(session, command, key, &nodes))
-        }
+        Refusal::MxnAuthFailed => keys.iter().find_map(|key| approval_advice(session, command, *key, &nodes)),
         Refusal::TrustedKeyDecrypts => Some(KEY_PROTECTS_KEYS.to_owned()),
+        Refusal::KeyUnfit => unfit_key_advice(command, &keys).map(str::to_owned),
+        Refusal::StoreFailure => Some(store_failure_hint()),
+        _ => None,
+    }
+}
+
+/// Returns advice if a key does not suit an export. The HSM says neither which of `keys` that is, nor why.
+fn unfit_key_advice(command: &Command, keys: &[KeyHandle]) -> Option<&'static str> {
+    match (command.name, keys) {
+        ("exportPubKey", _) => {
+            Some("The key of -k is not a public key. To list the public keys: findKey -c 2")
+        }
+        ("exSymKey" | "exportPrivateKey" | "wrapKey", [one, other]) if one == other => {
+            Some("A key cannot wrap itself. To generate another for -w: genSymKey -t 31 -s 32 -l <label>")
+        }
+        ("exSymKey" | "exportPrivateKey" | "wrapKey", _) => Some(UNFIT_FOR_WRAPPING),
         _ => None,
     }
 }

@@ -57,6 +57,7 @@ pub(super) use self::owner::for_limited_server;
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy_for};
 use super::{COMMANDS, Session};
+use crate::common::store_failure_hint;
 use client::cluster::ServerError;
 
 /// Shows the advice for the failure that has just been printed, and then any note that the command has left in
@@ -119,6 +120,7 @@ fn for_remedy(
         Remedy::CloseSessions => account::close_sessions(session, failed, servers),
         Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
         Remedy::HandleTaken => Some(copying::handle_taken(session)),
+        Remedy::Store => Some(store_failure_hint()),
         Remedy::Initialize => owner::for_untrusted_server(session, *servers.first()?),
         Remedy::Approvals => approvals::for_missing_approvals(session, failed, *servers.first()?),
     }

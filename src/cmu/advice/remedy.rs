@@ -29,6 +29,8 @@ pub(super) enum Remedy {
     Initialize,
     /// The operation needs quorum approvals.
     Approvals,
+    /// The HSM's disk or store needs a repair.
+    Store,
 }
 
 /// Returns the remedy for an HSM error.
@@ -78,11 +80,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::KeySuperseded | R::ReservationExpired => Line("Repeat the command"),
         R::Reserved => Line("Repeat the command when the other client is done"),
         R::ShuttingDown => Line("Repeat the command when the HSM is running again"),
-        // Whatever has replaced the store may have replaced the log too, so the hint names that cause itself.
-        R::StoreFailure => Line(
-            "The HSM's log has the cause, unless the HSM's files were deleted or replaced while it ran. In that case, \
-             a restart discards the latest users and keys, so first rescue them as the manual's repairs.md describes",
-        ),
+        R::StoreFailure => Remedy::Store,
 
         R::UserExists
         | R::PasswordChanged

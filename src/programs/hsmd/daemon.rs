@@ -20,7 +20,6 @@ use monitoring::notify;
 
 use super::detach;
 use super::store_watch::StoreWatch;
-use super::taken_address::{LIST_DAEMONS, RESCUE_FIRST};
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -50,11 +49,7 @@ pub(super) enum DaemonError {
     OneHsmOnly(PathBuf, usize),
     #[error("{directory}: {1}", directory = .0.display())]
     Hsm(PathBuf, RunError),
-    #[error(
-        "{directory}: cannot listen on {1}: Address already in use. {RESCUE_FIRST}. If another cluster \
-         runs there, stop it, or create this one with other addresses (`hsmd cluster init --net`); {LIST_DAEMONS}",
-        directory = .0.display()
-    )]
+    #[error("{directory}: cannot listen on {1}: Address already in use", directory = .0.display())]
     AddressInUse(PathBuf, SocketAddr),
     #[error(
         "{directory}: {1}; if 127.0.0.1 is this host's only loopback address, as on macOS, create the cluster with \
@@ -184,7 +179,7 @@ fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), Daemon
     Ok(())
 }
 
-/// Returns the error for an HSM that has not started, with advice for the common reasons why it cannot listen.
+/// Returns the error for an HSM that has not started. The common reasons why it cannot listen have their own errors.
 fn start_error(directory: &Path, error: RunError) -> DaemonError {
     match error {
         RunError::Folder(error) => error.into(),

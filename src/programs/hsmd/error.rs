@@ -27,7 +27,8 @@ use service::run::ServiceError;
 use super::daemon::DaemonError;
 use super::running::ControlError;
 use super::script::ScriptDefect;
-use super::taken_address::{LIST_DAEMONS, RESCUE_FIRST};
+use super::taken_address::LIST_DAEMONS;
+use crate::common::RESCUE_FIRST;
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
 
@@ -45,17 +46,23 @@ pub(super) enum HsmdError {
     NoBackup,
     #[error(
         "{}: not restored, because the cluster there may have later keys, audit logs and the CA's private key\n\
-         {RESCUE_FIRST}.\n\
-         To replace that cluster, stop it with `{stop_command}`, and then run:\n{commands}",
+         {rescue}To replace that cluster, stop it with `{stop_command}`, and then run:\n{commands}",
         dir.display()
     )]
-    ClusterInTheWay { dir: PathBuf, stop_command: String, commands: String },
+    ClusterInTheWay { dir: PathBuf, rescue: String, stop_command: String, commands: String },
     #[error(
         "{address} is in use, perhaps by the cluster of this backup; {LIST_DAEMONS}\n\
          {RESCUE_FIRST}.\n\
          To replace that cluster, stop it first. To run both, create a clone instead:\n  {clone_command}"
     )]
     BackupAddressInUse { address: SocketAddr, clone_command: String },
+    /// The advice that follows, once, the errors of the HSMs whose addresses are taken.
+    #[error(
+        "to run beside another cluster, create this one with other addresses (`hsmd cluster init --net`).\n\
+         {RESCUE_FIRST}.\n\
+         To replace the running cluster, stop it; {LIST_DAEMONS}"
+    )]
+    TakenAddressAdvice,
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     #[error("not started: {}", .0.join(", "))]

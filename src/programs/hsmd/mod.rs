@@ -37,7 +37,7 @@ use std::{env, fs};
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use daemon::Options;
+use daemon::{DaemonError, Options};
 use hsm::Unlock;
 use hsmd::faults::FaultSpec;
 use hsmd::provisioning::init::{self};
@@ -324,10 +324,17 @@ fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), H
 }
 
 fn run(dir: &Path, options: Options) -> Result<(), HsmdError> {
-    if options.is_detached {
+    let is_detached = options.is_detached;
+    if is_detached {
         detach::detach(dir)?;
     }
-    Ok(runtime()?.block_on(daemon::run(dir, options))?)
+    match runtime()?.block_on(daemon::run(dir, options)) {
+        // For its detached processes, `hsmd start` gives the advice once.
+        Err(error @ DaemonError::AddressInUse(..)) if !is_detached => {
+            Err(HsmdError::Several(vec![error.into(), HsmdError::TakenAddressAdvice]))
+        }
+        result => Ok(result?),
+    }
 }
 
 /// Creates the runtime. It keeps tokio's default of 512 blocking threads, so that each HSM can wait for its

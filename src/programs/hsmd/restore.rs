@@ -12,9 +12,9 @@ use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
-use super::taken_address::retry_when_free;
+use super::taken_address::{is_free, may_have_running_hsm, retry_when_free};
 use super::{backup, clone_options, ignore_signals, warn_of};
-use crate::common::stop_command;
+use crate::common::{RESCUE_FIRST, stop_command};
 
 #[derive(clap::Args)]
 #[command(
@@ -43,7 +43,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
 
     let dir = &arguments.dir;
     if dir.join(CONFIG).exists() && !present_hsm_directories(dir).is_empty() {
-        return Err(arguments.cluster_in_the_way(&dir.canonicalize()?));
+        return Err(arguments.cluster_in_the_way(&dir.canonicalize()?, &backup));
     }
 
     ignore_signals()?;
@@ -75,7 +75,7 @@ impl RestoreArguments {
 
     /// Returns the error that says how to replace a cluster. `cluster` is a resolved path, so that the advised `mv`
     /// moves the directory, and not a link to it.
-    fn cluster_in_the_way(&self, cluster: &Path) -> HsmdError {
+    fn cluster_in_the_way(&self, cluster: &Path, backup: &Backup) -> HsmdError {
         let mut names = (1..u32::MAX).map(|number| cluster.with_added_extension(format!("old{number}")));
         let unused = names.find(|name| name.symlink_metadata().is_err()).unwrap_or_default();
         // A backup or a key in the cluster's directory moves with that directory.
@@ -99,6 +99,15 @@ impl RestoreArguments {
         if let Some(first_node) = self.first_node {
             commands.push_str(&format!(" --first-node {first_node}"));
         }
-        HsmdError::ClusterInTheWay { dir: self.dir.clone(), stop_command: stop_command(&self.dir), commands }
+
+        // The settings in the directory may have been replaced, too, so the backup's address counts as well.
+        let may_run = may_have_running_hsm(&self.dir) || !is_free(backup.settings.listen);
+        let rescue = if may_run { format!("{RESCUE_FIRST}.\n") } else { String::new() };
+        HsmdError::ClusterInTheWay {
+            dir: self.dir.clone(),
+            rescue,
+            stop_command: stop_command(&self.dir),
+            commands,
+        }
     }
 }

@@ -15,7 +15,7 @@ use super::error::HsmdError;
 use super::log::{LogFormat, report, warn};
 use super::print;
 use super::running::{find_daemon, in_parallel, take_turn_to_start};
-use super::taken_address::wait_for_addresses_of;
+use super::taken_address::{is_address_taken, wait_for_addresses_of};
 use crate::common::belongs_to_unit;
 use crate::console::Stream;
 
@@ -30,6 +30,8 @@ enum Outcome {
     AlreadyRunning(DaemonInfo),
     /// The HSM was not started, and the reason has been reported.
     Failed,
+    /// Like `Failed`, and another program listens at the HSM's address.
+    AddressTaken,
 }
 
 pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
@@ -46,6 +48,9 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
             Outcome::Failed
         })
     });
+    if outcomes.iter().any(|outcome| matches!(outcome, Outcome::AddressTaken)) {
+        report(&HsmdError::TakenAddressAdvice, format, Stream::Error);
+    }
 
     let mut lines = String::new();
     let mut failed = Vec::new();
@@ -62,7 +67,7 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
                 let place = place.as_deref().unwrap_or("in another container");
                 lines.push_str(&format!("{hsm} is already running ({place})\n"));
             }
-            Outcome::Failed => failed.push(hsm),
+            Outcome::Failed | Outcome::AddressTaken => failed.push(hsm),
         }
     }
     if !started.is_empty()
@@ -105,7 +110,11 @@ fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> 
 
     // If standard error is closed, the messages are lost.
     let _ = Stream::Error.write_all(messages.as_bytes());
-    Ok(process_id.map_or(Outcome::Failed, Outcome::Started))
+    Ok(match process_id {
+        Some(id) => Outcome::Started(id),
+        None if is_address_taken(&hsm) => Outcome::AddressTaken,
+        None => Outcome::Failed,
+    })
 }
 
 /// Returns a warning if the HSMs that were started belong to the systemd unit.

@@ -12,15 +12,11 @@ use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
 use tokio::net::TcpSocket;
 
+use crate::common::RESCUE_FIRST;
 use crate::console::report;
 
 /// The advice for an address that stays taken.
 pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";
-
-/// The warning that must precede any advice to stop an HSM whose files may have been replaced.
-pub(super) const RESCUE_FIRST: &str = "If an HSM's files were replaced while it ran, its latest users and keys may exist \
-    only in its process, and are lost when that ends; to rescue them first, see \"Deleted and replaced stores\" in the \
-    manual's repairs.md";
 
 /// How long a command waits for all its addresses together.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -58,7 +54,16 @@ pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
     }
 }
 
-fn is_address_taken(hsm: &Path) -> bool {
+/// Returns `false` only if every HSM of a directory is known to be stopped, and to have a free address.
+pub(super) fn may_have_running_hsm(dir: &Path) -> bool {
+    let is_stopped = |hsm: &PathBuf| {
+        matches!(is_served(hsm), Ok(false))
+            && read_settings(hsm).is_ok_and(|settings| is_free(settings.listen))
+    };
+    !hsm_directories(dir).is_ok_and(|hsms| hsms.iter().all(is_stopped))
+}
+
+pub(super) fn is_address_taken(hsm: &Path) -> bool {
     read_settings(hsm).is_ok_and(|settings| !is_free(settings.listen))
 }
 
@@ -91,7 +96,7 @@ fn wait_until(deadline: Instant, condition: impl Fn() -> bool) -> bool {
 
 /// Returns whether no program listens at an address. An address that this host lacks counts as free, because waiting
 /// would not help.
-fn is_free(address: SocketAddr) -> bool {
+pub(super) fn is_free(address: SocketAddr) -> bool {
     !bind_without_listening(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
 }
 

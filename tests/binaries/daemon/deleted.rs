@@ -107,3 +107,14 @@ fn the_error_for_an_address_that_stays_taken_tells_how_to_find_its_daemon() {
         assert!(log.contains("`pgrep -af 'hsmd run'`"), "{log}");
     }
 }
+
+#[test]
+fn each_taken_address_gets_a_short_line_and_the_advice_comes_once() {
+    let cluster = Cluster::new(3);
+    let _occupants = [0, 1, 2].map(|node| listen((cluster.address(node), cluster.port)));
+
+    let log = beside(&cluster, "hsmd start cluster").with_code(1).stderr;
+
+    assert_eq!(log.matches(": Address already in use\n").count(), 3, "{log}");
+    assert_eq!(["--net", "rescue"].map(|advice| log.matches(advice).count()), [1, 1], "{log}");
+}

@@ -87,6 +87,7 @@ fn advice_to_stop_a_cluster_first_names_the_loss_and_the_rescue() {
     let cluster = Cluster::activated(1);
     beside(&cluster, "cp -a cluster snapshot; hsmd backup cluster FILE").with_code(0);
     let _daemon = cluster.run();
+    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n")).with_code(0);
     put_snapshot_back(&cluster, "hsm0");
 
     let login = format!("cloudhsm_mgmt_util cluster -c 'loginHSM CO admin {CO_PASSWORD}'");
@@ -95,11 +96,31 @@ fn advice_to_stop_a_cluster_first_names_the_loss_and_the_rescue() {
         ("hsmd restore cluster FILE", "stop it"),
         ("hsmd restore new FILE", "stop it"),
         (&login, "manual's"),
+        ("echo loginHSM -u CU -s dave -p davepass1 | key_mgmt_util cluster", "manual's"),
+        ("hsmd run cluster", "stop it"),
     ] {
         let log = beside(&cluster, command).with_code(1).stderr;
 
         let (before, _) = log.split_once(harmful).unwrap();
         assert!(before.contains("latest users and keys") && before.contains("rescue them"), "{log}");
         assert!(log.contains("repairs.md"), "{log}");
+    }
+}
+
+#[test]
+fn restore_names_the_rescue_only_if_an_hsm_may_be_running() {
+    let cluster = Cluster::new(2);
+    for (step, may_run) in [
+        ("hsmd backup cluster FILE", false),
+        ("hsmd start cluster/hsm1", true),
+        ("hsmd stop cluster", false),
+        ("cp -a cluster snapshot; hsmd start snapshot; sed -i /listen/s/127/192/ cluster/*/hsmd.json", true),
+        ("hsmd stop snapshot", false),
+        ("echo damaged >cluster/hsm1/hsmd.json", true),
+        ("rm -r cluster/hsm1", true),
+    ] {
+        beside(&cluster, step).with_code(0);
+        let log = beside(&cluster, "hsmd restore cluster FILE").with_code(1).stderr;
+        assert_eq!(log.contains("rescue"), may_run, "{step}: {log}");
     }
 }

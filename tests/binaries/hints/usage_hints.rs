@@ -254,3 +254,23 @@ fn exec_tells_an_unknown_option_from_a_missing_program() {
         assert!(error.contains(&format!("hsmd: {word}: {cause}")), "{error}");
     }
 }
+
+#[test]
+fn an_export_says_which_key_does_not_suit_it() {
+    // Key 6 is an AES key, and 7 and 8 are a pair.
+    let keys = "#! setup createUser CU alice password1\nloginHSM -u CU -s alice -p password1\n\
+        genSymKey -t 31 -s 32 -l a\ngenECCKeyPair -i 2 -l b\n";
+    let home = tempfile::tempdir().unwrap();
+    let play =
+        |lines: &str| run(kmu(&["--dev", "1"]).current_dir(&home), &format!("{keys}{lines} -out key\n"));
+
+    for (failing, hint, corrected) in [
+        ("exportPubKey -k 8", "To list the public keys: ", "exportPubKey -k 7"),
+        ("exSymKey -k 6 -w 6", "To generate another for -w: ", "exSymKey -k 6 -w 9"),
+        ("wrapKey -k 6 -w 6", "To generate another for -w: ", "wrapKey -k 6 -w 9"),
+    ] {
+        let advised = between(&play(failing).with_code(1).stderr, hint, "\n").replace("<label>", "c");
+        play(&format!("{advised}\n{corrected}")).with_code(0);
+    }
+    assert!(play("exportPrivateKey -k 8 -w 7").with_code(1).stderr.contains("takes an AES key"));
+}

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, iter};
 
+use super::RESCUE_FIRST;
 use super::addresses::is_in_use;
 use super::backup::Backup;
 use super::clone::{check_node_ids, next_node_id, write_cluster};
@@ -57,8 +58,7 @@ pub enum RestoreError {
     #[error(transparent)]
     Init(#[from] InitError),
     #[error(
-        "{0} is in use, perhaps by the cluster of this backup; if that cluster's files were replaced while it ran, \
-         stopping it discards its latest users and keys, so first rescue them as the manual's repairs.md describes; to \
+        "{0} is in use, perhaps by the cluster of this backup. {RESCUE_FIRST}. To \
          replace that cluster, stop it; to run both, use `hsmd cluster init DIR --from-backup FILE` with another --net or --port"
     )]
     AddressInUse(SocketAddr),

@@ -8,6 +8,7 @@ use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
+use super::RESCUE_FIRST;
 use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
 use super::donor::{self, DonorError};
@@ -90,8 +91,7 @@ pub enum RosterError {
     #[error("{0} is the last member; to remove the cluster, delete its directory")]
     LastMember(String),
     #[error(
-        "{}: this HSM is running. If its files were replaced meanwhile, its latest users and keys may exist only in its \
-         process; to rescue them first, see the manual's repairs.md. Then stop it before you remove it",
+        "{}: this HSM is running. {RESCUE_FIRST}. Then stop it before you remove it",
         .0.display()
     )]
     Running(PathBuf),
