@@ -33,6 +33,8 @@ pub struct SessionCore<'a> {
     /// The result of the current command so far.
     pub(crate) result: CommandResult,
     pub(crate) verbosity: Verbosity,
+    /// Set at the prompt of `check --prompt`, whose cluster no other program can share.
+    pub(crate) is_in_check: bool,
     runtime: Rc<Runtime>,
     /// Formats an HSM for progress messages, given its number and its connection settings.
     name: fn(usize, &Dial) -> String,
@@ -54,6 +56,7 @@ impl<'a> SessionCore<'a> {
             log: CommandLog::default(),
             result: CommandResult::default(),
             verbosity: Verbosity::Normal,
+            is_in_check: false,
             runtime,
             name,
         }
@@ -86,6 +89,11 @@ impl<'a> SessionCore<'a> {
         // The advice is plain text, so the only sign that it refers to the other tool is that tool's name.
         if !self.is_dev() || !advice.contains(other_tool) {
             return advice;
+        }
+        if self.is_in_check {
+            return format!(
+                "{advice}\nTo use {other_tool} on this cluster, choose one of its commands in the file with --prompt=LINE"
+            );
         }
         format!("{advice}\nTo share a development cluster, start both tools with the same --dev-dir DIR")
     }

@@ -24,6 +24,7 @@ mod pager;
 mod pump;
 mod redaction;
 mod script;
+mod signal_listener;
 mod signals;
 mod stream;
 mod terminal;
@@ -41,6 +42,7 @@ pub use diagnostics::{exit, log_filter, report, start_log, start_log_as, warn};
 pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
+pub(crate) use no_echo::NoEcho;
 pub use opening::{Lines, Output, is_at_terminal, open, open_for, open_split};
 pub(crate) use opening::{open_for_command, open_script, script_of};
 pub(crate) use redaction::{
@@ -50,7 +52,8 @@ pub(crate) use script::{
     CarryOver, MissingPassword, NOT_A_PASSWORD, Progress, ScriptDirectory, Source, has_reported_unusable_file,
 };
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
-pub(crate) use signals::{are_signals_left_to_terminal, before_exit_by_signal};
+pub(crate) use signal_listener::{ENDING_SIGNALS, set_signal_handler};
+pub(crate) use signals::before_exit_by_signal;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;
 pub(crate) use stream::{Stream, exit_with_usage};

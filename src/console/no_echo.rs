@@ -1,73 +1,154 @@
-//! Turns off the echo of a terminal on standard input, for sessions whose output is redirected.
+//! Turns off the echo of a terminal on standard input while no [`Terminal`](super::Terminal) holds it: at a script's
+//! password prompt, and while `--prompt` has not yet shown its prompt.
 
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
+use nix::sys::signal::{SIGTSTP, SIGTTOU, SigSet, raise};
 use rustix::process::getpgrp;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr};
 
-/// A guard that keeps echo off until it is dropped or [`restore`] is called.
-pub(super) struct NoEcho;
+/// A guard that keeps echo off. Echo returns when the last guard is dropped, or [`restore`] is called.
+pub(crate) struct NoEcho(());
 
-/// The terminal modes to restore. They are static because the signal thread restores them before it ends the program.
-static SAVED: Mutex<Option<Termios>> = Mutex::new(None);
+struct Echo {
+    guards: usize,
+    /// The terminal modes to restore, if this module has changed them.
+    saved: Option<Termios>,
+}
+
+/// The state is static because the signal thread restores the modes before it ends the program.
+static ECHO: Mutex<Echo> = Mutex::new(Echo { guards: 0, saved: None });
 
 /// How often a job in the background looks whether it has the terminal again.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl NoEcho {
+    /// Turns echo off for a prompt. That stops a background job until it is in the foreground.
     pub(super) fn on_stdin() -> Self {
-        if let Ok(modes) = tcgetattr(io::stdin())
-            && let Ok(mut saved) = SAVED.lock()
-        {
-            turn_echo_off(saved.insert(modes));
+        let mut echo = lock();
+        echo.guards += 1;
+        echo.hide();
+        Self(())
+    }
+
+    /// Turns echo off whenever this job runs in the foreground, and never stops a background job. Call this before the
+    /// program starts a thread, which would otherwise receive Ctrl-Z. This also sets a first signal handler, so that no
+    /// signal ends the program with echo off.
+    pub(crate) fn in_foreground() -> io::Result<Self> {
+        // Some shells, such as dash, keep the modes of a job that Ctrl-Z stops. So all threads block that signal, and
+        // one waits for it. A signal handler would not do, because it would replace the default action for good.
+        let ctrl_z = SigSet::from(SIGTSTP);
+        ctrl_z.thread_block()?;
+        thread::Builder::new().spawn(move || while ctrl_z.wait().and_then(|_| suspend()).is_ok() {})?;
+        super::set_signal_handler(&super::not_ignored(&super::ENDING_SIGNALS), |signal, _| {
+            super::exit_by_signal(signal);
+        })?;
+
+        lock().guards += 1;
+        if !try_to_hide() {
+            hide_once_in_foreground();
         }
-        Self
+        Ok(Self(()))
     }
 }
 
 impl Drop for NoEcho {
     fn drop(&mut self) {
-        restore();
+        let mut echo = lock();
+        echo.guards = echo.guards.saturating_sub(1);
+        if echo.guards == 0 {
+            echo.show();
+        }
     }
 }
 
-/// Turns echo off again if a password prompt is open. Call this on SIGCONT, because a shell turns echo on when Ctrl-Z
-/// stops the program.
-pub(super) fn hide_after_continuing() {
-    // After `bg`, the job continues in the background, where it must not set the modes. No signal announces a later
-    // `fg`, so a thread polls until the job is in the foreground.
+/// Stops the program as Ctrl-Z does, with echo on until the program continues.
+fn suspend() -> nix::Result<()> {
+    // The signal takes effect when it is unblocked. It is raised first, so that an early `fg` cancels it.
+    raise(SIGTSTP)?;
+    let mut echo = lock();
+    // If a shell script runs this program, that script has stopped already, and the job may be in the background. The
+    // modes are restored even then, unless the shell has set its own. The kernel allows that if SIGTTOU is blocked.
+    SigSet::from(SIGTTOU).thread_block()?;
+    if let Some(saved) = echo.saved.take()
+        && tcgetattr(io::stdin())
+            .is_ok_and(|current| current.local_modes == saved.local_modes - LocalModes::ECHO)
+    {
+        set_modes(&saved);
+    }
+    (SIGTSTP | SIGTTOU).thread_unblock()?;
+
+    SigSet::from(SIGTSTP).thread_block()?;
+    // Without job control, the kernel has ignored the signal, and sends no SIGCONT.
+    hide_once_in_foreground();
+    Ok(())
+}
+
+/// Turns echo off if a guard still exists once this job is in the foreground. Call this on SIGCONT, because echo was on
+/// while the job was stopped.
+pub(super) fn hide_once_in_foreground() {
+    // No signal announces the `fg` of a running job, so a thread polls.
     let _ = thread::Builder::new().spawn(|| {
-        while let Ok(saved) = SAVED.lock()
-            && let Some(modes) = &*saved
-        {
-            if !is_in_background() {
-                return turn_echo_off(modes);
-            }
-            drop(saved);
+        while !try_to_hide() {
             thread::sleep(POLL_INTERVAL);
         }
     });
 }
 
-/// Turns echo back on if [`NoEcho`] has turned it off.
+/// Turns echo off if a guard exists. Returns `false` if that must wait, because another program is using the terminal.
+fn try_to_hide() -> bool {
+    let mut echo = lock();
+    echo.guards == 0 || (!is_in_background() && echo.hide())
+}
+
+/// Ends the effect of all guards, and turns echo back on.
 pub(super) fn restore() {
-    // In the background, the modes belong to the shell. Setting them there would also stop this process with SIGTTOU,
-    // just when `kill` is meant to end it.
-    if let Some(modes) = SAVED.lock().ok().and_then(|mut saved| saved.take())
-        && !is_in_background()
-    {
-        // This fails only if the terminal is gone, and then there is nothing to restore.
-        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &modes);
+    let mut echo = lock();
+    echo.guards = 0;
+    echo.show();
+}
+
+/// Ends the effect of all guards, also on Ctrl-Z, but leaves echo off. Returns the modes that the caller must restore.
+pub(super) fn hand_over() -> Option<Termios> {
+    // A child process, such as a pager, would inherit the blocked signal.
+    let _ = SigSet::from(SIGTSTP).thread_unblock();
+    let mut echo = lock();
+    echo.guards = 0;
+    echo.saved.take()
+}
+
+impl Echo {
+    /// Returns whether this module has turned echo off.
+    fn hide(&mut self) -> bool {
+        let Ok(current) = tcgetattr(io::stdin()) else { return false };
+        // Another program may be asking for a passphrase, as with `-f <(gpg …)`. Its modes are not the ones to restore.
+        if self.saved.is_none() && !current.local_modes.contains(LocalModes::ECHO) && !is_in_background() {
+            return false;
+        }
+        let mut hidden = self.saved.get_or_insert(current).clone();
+        hidden.local_modes -= LocalModes::ECHO;
+        set_modes(&hidden);
+        true
+    }
+
+    fn show(&mut self) {
+        // In the background, the modes belong to the shell. Setting them there would also stop this process with
+        // SIGTTOU, just when `kill` is meant to end it.
+        if let Some(modes) = self.saved.take_if(|_| !is_in_background()) {
+            set_modes(&modes);
+        }
     }
 }
 
-fn turn_echo_off(modes: &Termios) {
-    let mut hidden = modes.clone();
-    hidden.local_modes -= LocalModes::ECHO;
-    // `Now` rather than `Flush`, which would drop an answer that was typed ahead.
-    let _ = tcsetattr(io::stdin(), OptionalActions::Now, &hidden);
+fn set_modes(modes: &Termios) {
+    // `Now` rather than `Flush`, which would drop an answer that was typed ahead. This fails only if the terminal is gone.
+    let _ = tcsetattr(io::stdin(), OptionalActions::Now, modes);
+}
+
+fn lock() -> MutexGuard<'static, Echo> {
+    ECHO.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn is_in_background() -> bool {

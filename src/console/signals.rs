@@ -1,7 +1,7 @@
 //! Signal handling for scripts. The running command finishes and prints its results, and then the program terminates
 //! with the signal's default action.
 //!
-//! This module also has the one way in which any signal thread ends the program, [`exit_by_signal`].
+//! This module also has the one way in which any signal handler ends the program, [`exit_by_signal`].
 
 use std::io::PipeReader;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 use std::{io, process, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::Errno;
-use signal_hook::consts::{SIGCONT, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-use signal_hook::iterator::Signals;
+use rustix::io::{Errno, retry_on_intr};
+use signal_hook::consts::SIGQUIT;
 use signal_hook::low_level::{self, emulate_default_handler};
 
 use super::no_echo;
+use super::signal_listener::{ENDING_SIGNALS, set_signal_handler};
 use client::interrupt::Interrupt;
 
 /// A handle to the state that a script shares with the signal thread.
@@ -24,12 +24,13 @@ pub(super) struct SignalWatch(Arc<SignalState>);
 
 #[derive(Default)]
 struct SignalState {
-    /// Set while a command runs, and so may have changed something.
+    /// Set from the start of a command until the next line is read. After the last command it stays set, so that the
+    /// session can end in order. Whatever follows a script must therefore look for a [caught](SignalWatch::caught) signal.
     running: AtomicBool,
     /// The signal that ends the session, or 0.
     caught: AtomicI32,
     /// A pipe that becomes readable when a signal interrupts a command. A prompt polls it together with standard
-    /// input, so that the signal ends the wait. `None` if no signal thread has been started.
+    /// input, so that the signal ends the wait. `None` if the script handles no signals.
     stopped: Option<PipeReader>,
 }
 
@@ -45,43 +46,29 @@ const LAST_STEPS_TIMEOUT: Duration = Duration::from_secs(2);
 /// What must be done before a signal ends the program, which then runs no destructors.
 static LAST_STEPS: Mutex<Vec<Box<dyn FnOnce() + Send>>> = Mutex::new(Vec::new());
 
-/// Set for good once a terminal handles the signals.
-static HAS_TERMINAL: AtomicBool = AtomicBool::new(false);
-
 impl SignalWatch {
-    /// Starts the signal thread. Ignored signals stay ignored: a shell starts background jobs with SIGINT ignored, so
+    /// Sets the signal handler. Ignored signals stay ignored: a shell starts background jobs with SIGINT ignored, so
     /// that Ctrl-C affects only the foreground job.
     pub(super) fn start(interrupt: Interrupt) -> io::Result<Self> {
-        let mut signals = Signals::new(not_ignored(&[SIGCONT, SIGHUP, SIGINT, SIGQUIT, SIGTERM]))?;
         let (stopped, stop) = io::pipe()?;
         let watch = Self(Arc::new(SignalState { stopped: Some(stopped), ..SignalState::default() }));
         let this = watch.clone();
 
-        thread::Builder::new().name("signals".to_owned()).spawn(move || {
-            let mut stop = Some(stop);
-            let mut first_signal_at = None;
-            for signal in signals.forever() {
-                if signal == SIGCONT {
-                    no_echo::hide_after_continuing();
-                    continue;
-                }
-                if are_signals_left_to_terminal() {
-                    continue;
-                }
-
-                let since_first = first_signal_at.get_or_insert_with(Instant::now).elapsed();
-                let is_exit_deferred = stop.is_none();
-                if this.defer(signal) {
-                    interrupt.raise();
-                    // Closing the write end makes the read end readable.
-                    drop(stop.take());
-                    thread::spawn(move || {
-                        thread::sleep(GRACE_PERIOD);
-                        exit_by_signal(signal);
-                    });
-                } else if !is_exit_deferred || since_first > DEBOUNCE {
+        let mut stop = Some(stop);
+        let mut first_signal_at = None;
+        set_signal_handler(&not_ignored(&ENDING_SIGNALS), move |signal, _| {
+            let since_first = first_signal_at.get_or_insert_with(Instant::now).elapsed();
+            let is_exit_deferred = stop.is_none();
+            if this.defer(signal) {
+                interrupt.raise();
+                // Closing the write end makes the read end readable.
+                drop(stop.take());
+                thread::spawn(move || {
+                    thread::sleep(GRACE_PERIOD);
                     exit_by_signal(signal);
-                }
+                });
+            } else if !is_exit_deferred || since_first > DEBOUNCE {
+                exit_by_signal(signal);
             }
         })?;
         Ok(watch)
@@ -118,19 +105,7 @@ impl SignalWatch {
 pub(super) fn has_input() -> bool {
     let input = io::stdin();
     let now = Timespec { tv_sec: 0, tv_nsec: 0 };
-    poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
-}
-
-/// Makes the signal threads that were started earlier ignore the signals that end a program. Call this once a
-/// terminal receives those signals. The earlier threads would end the program at Ctrl-C, which at a terminal only
-/// interrupts a command.
-pub(super) fn leave_signals_to_terminal() {
-    HAS_TERMINAL.store(true, Ordering::SeqCst);
-}
-
-/// Returns whether a signal thread other than the terminal's must ignore the signal that it has just received.
-pub(crate) fn are_signals_left_to_terminal() -> bool {
-    HAS_TERMINAL.load(Ordering::SeqCst)
+    retry_on_intr(|| poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now))).is_ok_and(|ready| ready > 0)
 }
 
 /// Makes [`exit_by_signal`] call `step` before it ends the program. Steps run in the order in which they were added.

@@ -13,16 +13,17 @@ use std::time::Duration;
 use std::{io, mem, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::Errno;
+use rustix::io::{Errno, retry_on_intr};
 use rustix::process::{Signal, getpgrp, kill_current_process_group};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcgetwinsize, tcsetattr};
 use signal_hook::consts::SIGCONT;
 use zeroize::Zeroizing;
 
-use super::Screen;
 use super::brackets::{self, PasteFilter};
+use super::signal_listener::handle_pending_signals;
 use super::tty_modes::TtyPhase;
 use super::utf8::Utf8Decoder;
+use super::{Screen, no_echo};
 
 /// The terminal, held from the first call of [`enter`](Self::enter) to the end of the program.
 ///
@@ -42,8 +43,6 @@ pub(super) struct Tty {
     phase: Mutex<TtyPhase>,
     /// Set by the handler of SIGCONT.
     continued: Arc<AtomicBool>,
-    /// Set from the arrival of a SIGINT until the signal thread has handled it.
-    sigint_pending: Arc<AtomicBool>,
     /// Set by a SIGINT that interrupts a command or a prompt, and does not end the program.
     interrupted: AtomicBool,
     /// Set once a write or a mode change has failed.
@@ -70,7 +69,6 @@ impl Tty {
             utf8: Mutex::default(),
             phase: Mutex::new(TtyPhase::Starting),
             continued,
-            sigint_pending: Arc::default(),
             interrupted: AtomicBool::new(false),
             lost: AtomicBool::new(false),
         })
@@ -105,7 +103,8 @@ impl Tty {
         if let Some(saved) = self.saved.get() {
             return Ok(saved.clone());
         }
-        tcgetattr(&self.input).map(|modes| self.saved.get_or_init(|| modes).clone())
+        let modes = no_echo::hand_over().map_or_else(|| tcgetattr(&self.input), Ok)?;
+        Ok(self.saved.get_or_init(|| modes).clone())
     }
 
     /// Makes the terminal mark pastes whenever this program holds it.
@@ -173,19 +172,9 @@ impl Tty {
         let result = run();
         // The signal thread ignores Ctrl-C only in the phase `Delegated`. Under load that thread may be late, and a
         // Ctrl-C meant for the child could then interrupt the next command.
-        self.await_signal_thread();
+        handle_pending_signals();
         self.enter(TtyPhase::Running);
         result
-    }
-
-    /// Waits until the signal thread has handled a SIGINT that has arrived.
-    pub(super) fn await_signal_thread(&self) {
-        wait_until(|| !self.sigint_pending.load(Ordering::SeqCst));
-    }
-
-    /// Returns the flag that the SIGINT handler sets, and that the signal thread clears.
-    pub(super) fn sigint_pending(&self) -> &Arc<AtomicBool> {
-        &self.sigint_pending
     }
 
     /// Handles Ctrl-Z: stops the whole job, as the kernel would, and returns when the shell continues it.
@@ -265,8 +254,7 @@ impl Tty {
     pub(super) fn has_input(&self, timeout: Duration) -> bool {
         let timeout = Timespec::try_from(timeout).ok();
         let mut input = [PollFd::new(&self.input, PollFlags::IN)];
-        // EINTR counts as no input.
-        poll(&mut input, timeout.as_ref()).is_ok_and(|ready| ready > 0)
+        retry_on_intr(|| poll(&mut input, timeout.as_ref())).is_ok_and(|ready| ready > 0)
     }
 
     /// Writes the whole text. After a failed write, the terminal counts as lost.
@@ -313,12 +301,7 @@ impl Tty {
 
     /// Sets the modes with `Now` rather than `Flush`, which would discard type-ahead.
     fn set_modes(&self, mode: &Termios) -> rustix::io::Result<()> {
-        loop {
-            match tcsetattr(&self.input, OptionalActions::Now, mode) {
-                Err(Errno::INTR) => {}
-                result => return result,
-            }
-        }
+        retry_on_intr(|| tcsetattr(&self.input, OptionalActions::Now, mode))
     }
 
     fn filter(&self) -> MutexGuard<'_, PasteFilter> {

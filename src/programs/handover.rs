@@ -11,7 +11,7 @@ use super::error::{ProgramError, PromptError};
 use super::options::TerminalArguments;
 use super::session_setup::SessionSetup;
 use crate::command::CompletionData;
-use crate::console::{self, CarryOver, Console, ModesGuard, Terminal, TerminalMode, Verbosity};
+use crate::console::{self, CarryOver, Console, ModesGuard, NoEcho, Terminal, TerminalMode, Verbosity};
 use crate::shell::Tool;
 use crate::testbed::{Driver, Piped, SessionOptions, Target, Testbed, ToolSession};
 
@@ -21,16 +21,18 @@ pub(super) struct Handover {
     /// Keeps the terminal open until this value is dropped. After the prompt, `--dev-dir` may still wait for other
     /// programs, and Ctrl-C must then end only that wait.
     modes_guard: OnceCell<ModesGuard>,
+    /// Hides what is typed before the prompt, which may have a password.
+    _no_echo: NoEcho,
 }
 
 impl Handover {
-    /// Fails if no prompt could be shown. Call this before anything runs.
+    /// Fails if no prompt could be shown. Call this before anything runs, and before the program starts a thread.
     pub(super) fn new(arguments: TerminalArguments) -> Result<Self, ProgramError> {
         if !console::is_at_terminal() {
             return Err(PromptError::NoTerminal.into());
         }
         TerminalMode::from_env()?;
-        Ok(Self { arguments, modes_guard: OnceCell::new() })
+        Ok(Self { arguments, modes_guard: OnceCell::new(), _no_echo: NoEcho::in_foreground()? })
     }
 
     /// Lets the person continue `session` until the prompt ends, and disconnects. An error is only reported, because
@@ -76,6 +78,13 @@ impl Handover {
 
         let (terminal, modes_guard) = self.open_terminal(tool, testbed, &setup.completion)?.leak();
         self.modes_guard.get_or_init(|| modes_guard);
+        // The terminal has the signals from here on. If the script has caught one, the caller ends the program by it.
+        if session.shell().console().ended_by().is_some() {
+            session.shell().say_goodbye();
+            return Ok(());
+        }
+        prepare_first_prompt(terminal, testbed);
+
         let piped = Piped::take_over(terminal, target, Rc::clone(testbed));
         let script_console = session.replace_console(terminal);
         piped.run_commands(session.shell(), tool, options);
@@ -97,7 +106,7 @@ impl Handover {
         Ok(())
     }
 
-    /// Opens the terminal as the tool's own program does, and prints the notes that stand above the prompt.
+    /// Opens the terminal as the tool's own program does.
     fn open_terminal(
         &self,
         tool: Tool,
@@ -110,19 +119,19 @@ impl Handover {
         if let Some(mode) = self.arguments.terminal {
             terminal.set_mode(mode);
         }
-
-        // A line that was typed ahead may rely on a script that has failed since, and `deleteUser` asks for no
-        // confirmation.
-        if terminal.discard_input() {
-            // The kernel has echoed that input, whose last line may be incomplete.
-            terminal.print("\n");
-            terminal.warn("note: what was typed before this prompt was discarded");
-        }
-        if testbed.arguments().allow_unreachable {
-            terminal.warn("note: --allow-unreachable stays in effect at this prompt");
-        }
         terminal.expect_pastes(tool.is_pasted_command());
         Ok(terminal)
+    }
+}
+
+/// Discards what was typed ahead, and prints the notes that stand above the prompt.
+fn prepare_first_prompt(terminal: &mut Terminal, testbed: &Testbed) {
+    // Such a line may rely on a script that has failed since, and `deleteUser` asks for no confirmation.
+    if terminal.discard_input() {
+        terminal.warn("note: what was typed before this prompt was discarded");
+    }
+    if testbed.arguments().allow_unreachable {
+        terminal.warn("note: --allow-unreachable stays in effect at this prompt");
     }
 }
 

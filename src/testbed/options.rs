@@ -139,7 +139,18 @@ impl SessionArguments {
     /// Returns these arguments without those that answer prompts, or say what follows a failure. A person decides such
     /// things at each command.
     pub(super) fn for_person(self) -> Self {
-        Self { yes: false, on_refusal: None, on_error: None, ..self }
+        // Every field is named, so that a new option cannot reach the prompt unnoticed.
+        let Self { yes: _, on_refusal: _, on_error: _, allow_unreachable, timeout, kmu_build, minimum_nodes } =
+            self;
+        Self {
+            yes: false,
+            on_refusal: None,
+            on_error: None,
+            allow_unreachable,
+            timeout,
+            kmu_build,
+            minimum_nodes,
+        }
     }
 
     /// Returns the timeout for each phase of a connection.

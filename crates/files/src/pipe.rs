@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use nix::sys::signal::{SIGCHLD, SIGCONT, SIGWINCH, SigmaskHow};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::OFlags;
 
@@ -63,7 +64,7 @@ pub(crate) fn read(path: &Path, limit: u64) -> Result<Vec<u8>, AccessError> {
     let mut pipe = open(path, OFlags::NONBLOCK)?.take(limit.saturating_add(1));
     let mut content = Vec::new();
     loop {
-        poll(&mut [PollFd::new(pipe.get_ref(), PollFlags::IN)], None).map_err(io::Error::from)?;
+        await_data(pipe.get_ref())?;
         match pipe.read_to_end(&mut content) {
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
             Err(error) => return Err(error.into()),
@@ -71,4 +72,13 @@ pub(crate) fn read(path: &Path, limit: u64) -> Result<Vec<u8>, AccessError> {
             Ok(_) => return Ok(content),
         }
     }
+}
+
+/// Waits until a pipe is readable, or a signal arrives. The signals that only announce an event, such as the `fg` after
+/// Ctrl-Z, must not end the wait, so this thread blocks them meanwhile.
+fn await_data(pipe: &File) -> io::Result<()> {
+    let earlier_mask = (SIGCHLD | SIGCONT | SIGWINCH).thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
+    let polled = poll(&mut [PollFd::new(pipe, PollFlags::IN)], None);
+    earlier_mask.thread_set_mask()?;
+    Ok(polled.map(drop)?)
 }

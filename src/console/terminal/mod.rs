@@ -54,6 +54,7 @@ use self::paste::{PastedCommands, without_prompt};
 use self::state_label::StateLabel;
 use self::typed_line::Echo;
 use super::fold::{fit_tables, rows, truncate};
+use super::signal_listener::handle_pending_signals;
 use super::tty::Tty;
 use super::tty_modes::TtyPhase;
 use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
@@ -166,6 +167,8 @@ impl Terminal {
         }
         self.show_status(String::new());
         self.has_reported_wait = false;
+        // A signal belongs to the phase in which it has arrived: before the first prompt, Ctrl-C ends the program.
+        handle_pending_signals();
         self.tty.enter(TtyPhase::Prompting);
         if self.tty.take_interrupt() {
             self.stop_paste();

@@ -12,6 +12,7 @@ use rustyline::{
 
 use super::{Audience, Terminal};
 use crate::console::line_rules::is_spaced_comment;
+use crate::console::signal_listener::handle_pending_signals;
 use crate::console::tty_modes::TtyPhase;
 use crate::console::{Console, Input};
 
@@ -126,8 +127,8 @@ impl Terminal {
         // as a byte, which ends that wait.
         self.tty.enter(TtyPhase::Prompting);
         // Until now, Ctrl-C was a signal. It made the kernel discard the queued input, so that the end of the paste
-        // would never arrive. Let the signal thread record any such Ctrl-C first.
-        self.tty.await_signal_thread();
+        // would never arrive. Let the signal handler record any such Ctrl-C first.
+        handle_pending_signals();
         Some(self.keyboard.rest_of_paste())
     }
 }

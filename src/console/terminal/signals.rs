@@ -1,57 +1,31 @@
 //! Signal and panic handling, which restores the terminal's modes however the program ends.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::{io, panic, thread};
+use std::{io, panic};
 
-use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-use signal_hook::flag;
-use signal_hook::iterator::SignalsInfo;
-use signal_hook::iterator::exfiltrator::WithRawSiginfo;
+use signal_hook::consts::{SIGINT, SIGQUIT};
 
-use crate::console::signals::{before_exit_by_signal, leave_signals_to_terminal};
+use crate::console::signal_listener::{ENDING_SIGNALS, Sender, set_signal_handler};
+use crate::console::signals::before_exit_by_signal;
 use crate::console::tty::Tty;
 use crate::console::tty_modes::TtyPhase;
 use client::interrupt::Interrupt;
 
-/// Starts the signal thread. Once the terminal is closed, signals terminate the program as usual.
+/// Sets the signal handler. Once the terminal is closed, signals terminate the program as usual.
 pub(super) fn watch(tty: &Arc<Tty>, interrupt: Interrupt) -> io::Result<()> {
     restore_on_panic(Arc::clone(tty));
-    // The flag shows that a SIGINT has arrived, until the thread below has handled it. Register the flag first, so that
-    // it is set before that thread sees the signal.
-    flag::register(SIGINT, Arc::clone(tty.sigint_pending()))?;
-    let mut signals = SignalsInfo::<WithRawSiginfo>::new([SIGINT, SIGTERM, SIGHUP, SIGQUIT])?;
-    // A script's signal thread may have received a signal just before this terminal was opened. If that thread ends
-    // the program, it must restore the terminal's modes, too.
+    // If something other than this handler ends the program, the terminal's modes must be restored, too.
     let closing_tty = Arc::clone(tty);
     before_exit_by_signal(move || closing_tty.close());
-    leave_signals_to_terminal();
 
     let tty = Arc::clone(tty);
-    thread::Builder::new().name("signals".to_owned()).spawn(move || {
-        for signal in signals.forever() {
-            // Signals from the kernel have a positive `si_code`; those from `kill` do not.
-            let sender = if signal.si_code > 0 { Sender::Keyboard } else { Sender::Process };
-            handle_signal(signal.si_signo, sender, &tty, &interrupt);
-            if signal.si_signo == SIGINT {
-                tty.sigint_pending().store(false, Ordering::SeqCst);
-            }
-        }
-    })?;
-    Ok(())
+    set_signal_handler(&ENDING_SIGNALS, move |signal, sender| handle_signal(signal, sender, &tty, &interrupt))
 }
 
 /// Restores the terminal's modes, and terminates the program with the signal's default action.
 pub(super) fn exit_by_signal(signal: i32, tty: &Tty) {
     tty.close();
     crate::console::signals::exit_by_signal(signal);
-}
-
-/// The sender of a signal: the kernel, for Ctrl-C at the keyboard, or another process.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Sender {
-    Keyboard,
-    Process,
 }
 
 fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {

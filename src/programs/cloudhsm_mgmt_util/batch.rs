@@ -13,8 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use client::interrupt::Interrupt;
-use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
-use signal_hook::iterator::Signals;
+use signal_hook::consts::SIGQUIT;
 use tempfile::TempDir;
 
 use crate::console;
@@ -155,21 +154,20 @@ impl Worker {
     }
 }
 
-/// Starts the thread that cancels the run at the first signal.
+/// Makes the first signal cancel the run. SIGQUIT ends the program at once, as does a first signal after the run.
 fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
-    let mut signals = Signals::new(console::not_ignored(&[SIGHUP, SIGINT, SIGTERM]))?;
-    let watch = move || {
-        let Some(signal) = signals.forever().find(|_| !console::are_signals_left_to_terminal()) else {
-            return;
-        };
-        shared.signal.store(signal, Ordering::SeqCst);
-        if !shared.is_over.load(Ordering::SeqCst) {
+    console::set_signal_handler(&console::not_ignored(&console::ENDING_SIGNALS), move |signal, _| {
+        let is_first = shared.signal.compare_exchange(0, signal, Ordering::SeqCst, Ordering::SeqCst).is_ok();
+        if signal == SIGQUIT || (is_first && shared.is_over.load(Ordering::SeqCst)) {
+            console::exit_by_signal(signal);
+        } else if is_first {
             shared.cancellation.raise();
-            thread::sleep(FORCED_EXIT_DELAY);
+            thread::spawn(move || {
+                thread::sleep(FORCED_EXIT_DELAY);
+                console::exit_by_signal(signal);
+            });
         }
-        console::exit_by_signal(signal);
-    };
-    thread::Builder::new().name("signals".to_owned()).spawn(watch).map(drop)
+    })
 }
 
 /// Reports each file as soon as those before it are done.

@@ -63,8 +63,8 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     let completion = CompletionData::default();
     let language = Tool::Console.language(&completion);
-    let script = arguments.script(&language)?;
     let handover = arguments.prompt.then(|| Handover::new(arguments.terminal)).transpose()?;
+    let script = arguments.script(&language)?;
     let script_directory = script.directory();
     let carry_over = script.carry_over();
     let history = arguments.terminal.history(PROGRAM);

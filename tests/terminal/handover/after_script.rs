@@ -130,7 +130,6 @@ fn what_was_typed_before_the_prompt_is_discarded() {
     let mut script = File::options().write(true).open(home.path("script")).unwrap();
 
     session.send("deleteUser CU alice\rdeleteUser CU al");
-    session.wait_for("alice\r\ndeleteUser CU al");
     writeln!(script, "{LOGIN}\nnonsense").unwrap();
 
     assert_has(&wait_for_handover(&mut session, PROMPT), "was discarded");
@@ -140,7 +139,7 @@ fn what_was_typed_before_the_prompt_is_discarded() {
 
 #[test]
 fn ctrl_c_interrupts_only_the_typed_command_and_other_signals_restore_the_terminal() {
-    // After a failure, the script's signal thread would wait for a command. Otherwise it would end the program at once.
+    // After a failure, the script's signal handler would wait for a command. Otherwise it would end the program at once.
     for script in ["listUsers", "nonsense"] {
         let home = home_with(script);
         succeed(clean_command("mkfifo").arg(home.path("pipe")));

@@ -188,7 +188,13 @@ fn without_a_command_to_stop_at_there_is_no_prompt() {
             2,
             "a pipe or a device is used before",
         ),
-        (format!("{login}#! setup nonsense\n{login}"), "--prompt", 2, "the check has not finished"),
+        (
+            format!("{login}#! setup nonsense\n{login}"),
+            "--prompt",
+            2,
+            "the check has not finished; --prompt=2 stops",
+        ),
+        (format!("#! setup nonsense\n{login}"), "--prompt", 2, "the check has not finished\r\n"),
         (format!("#! server 0 refuses\n{login}"), "--prompt", 1, "the difference is not in the output"),
         ("listUsers\n".to_owned(), "--prompt", 2, "the file cannot be played"),
     ] {
@@ -237,4 +243,17 @@ fn a_difference_gets_one_hint_on_a_terminal() {
 
     assert_lacks(&home.run("check tests/page.md >/dev/null", 1), HINT);
     assert_lacks(&home.run("check --update tests/a.transcript", 0), HINT);
+}
+
+#[test]
+fn a_command_of_another_tool_gets_a_hint_that_check_can_follow() {
+    for (line, prompt, command) in [(4, PROMPT, "findKey"), (13, KEYS.prompt, "createUser")] {
+        let home = home();
+        let mut session = home.start(&format!("check --prompt={line} tests/page.md"));
+        wait_for_handover(&mut session, prompt);
+
+        enter(&mut session, command, "--prompt=LINE");
+        assert_eq!(quit(&mut session), 1);
+        assert_lacks(&session.everything(), "--dev-dir");
+    }
 }

@@ -1,6 +1,8 @@
 //! `--prompt`: a session passes from a script, or from a file that `check` plays, to a person.
 
 mod after_script;
+mod before_prompt;
+mod guides;
 mod in_check;
 
 use std::fs;
@@ -46,6 +48,7 @@ impl Home {
     fn run(&self, arguments: &str, code: u32) -> String {
         let mut session = self.start(arguments);
         assert_eq!(session.wait_for_end().exit_code(), code, "{}", session.everything());
+        session.assert_modes_restored();
         session.everything()
     }
 
@@ -55,7 +58,7 @@ impl Home {
 }
 
 /// Waits until the person's first prompt is shown, and returns all output above it. A script prints the same prompt,
-/// but never changes the terminal's modes.
+/// but leaves Ctrl-C a signal.
 #[track_caller]
 fn wait_for_handover(session: &mut Session, prompt: &str) -> String {
     session.wait_until_ctrl_c_is_a_key();

@@ -1,7 +1,7 @@
 //! `check --prompt`: after a file's check, plays the file again up to a command, and lets a person take over there.
 //!
 //! The second play runs on a new test cluster, with a scratch directory of its own. It runs on the main thread, because
-//! the line editor needs the signals that the kernel sends to that thread.
+//! the kernel delivers Ctrl-C to that thread, and only a signal ends a command's wait for a named pipe.
 
 use std::cell::Cell;
 use std::num::NonZero;
@@ -19,7 +19,7 @@ use crate::programs::handover::Handover;
 use crate::programs::options::TerminalArguments;
 use crate::sanitize::shell_argument;
 use crate::testbed::ToolSession;
-use crate::transcript::{Finding, OnWarning, Pause, StopRule};
+use crate::transcript::{Finding, OnWarning, Pause, Runbook, Severity, StopRule};
 
 const TEMPORARY: &str =
     "note: this is a new test cluster; it is discarded when you quit, with any file that a command writes";
@@ -42,8 +42,10 @@ enum NoPrompt {
     NoDifference,
     #[error("the difference is not in the output of a command that has run")]
     OtherDifference,
-    #[error("the check has not finished; if an error has a line, --prompt=LINE can stop above it")]
+    #[error("the check has not finished")]
     Unfinished,
+    #[error("the check has not finished; --prompt={0} stops at the last command above the error")]
+    UnfinishedBelow(usize),
     #[error("a pipe or a device is used before line {0}, and cannot be used again")]
     Unrepeatable(usize),
     #[error("no session reaches the command in line {0}")]
@@ -104,7 +106,9 @@ impl PromptRequest {
         let prepared = runbook.prepare(values, hsms.kind()).map_err(|_| NoPrompt::Invalid)?;
         let line = self.chosen_line.or(case.first_play.differing_line).ok_or(match case.verdict {
             Verdict::Passed => NoPrompt::NoDifference,
-            Verdict::Invalid => NoPrompt::Unfinished,
+            Verdict::Invalid => {
+                command_above_error(runbook, case).map_or(NoPrompt::Unfinished, NoPrompt::UnfinishedBelow)
+            }
             _ => NoPrompt::OtherDifference,
         })?;
         if !case.first_play.is_repeatable_until(line) {
@@ -113,7 +117,7 @@ impl PromptRequest {
 
         let outcome = Cell::new(None);
         let played = hsms.run(file, worker, |testbed| {
-            let take_over = |session: ToolSession<'_>, target| {
+            let take_over = |mut session: ToolSession<'_>, target| {
                 // A check that has ended with an error does not tell whether the file uses a pipe. If the file has
                 // done so now, that pipe was already drained, and the session is not as the file means it.
                 if testbed.origins.has_used_stream() {
@@ -125,7 +129,8 @@ impl PromptRequest {
                         "{}:{line}: stopped before this command\n{TEMPORARY}",
                         file.name
                     ));
-                    self.handover.run(session, target, testbed, None, |_| ());
+                    adapt_hints(&mut session);
+                    self.handover.run(session, target, testbed, None, adapt_hints);
                 });
             };
             let pause = Some(Pause { line, take_over: &take_over });
@@ -137,6 +142,21 @@ impl PromptRequest {
             (None, Err(finding)) => Err(NoPrompt::EndedEarly(finding)),
         }
     }
+}
+
+/// Keeps a session's hints from advising options that `check` does not have.
+fn adapt_hints(session: &mut ToolSession<'_>) {
+    match session {
+        ToolSession::Console(session) => session.is_in_check = true,
+        ToolSession::Keys(session) => session.is_in_check = true,
+        ToolSession::Cli(_) => {}
+    }
+}
+
+/// Returns the line of the last command above the error that has ended a check.
+fn command_above_error(runbook: &Runbook, case: &Case) -> Option<usize> {
+    let error = case.findings.iter().find(|finding| finding.kind.severity() == Severity::Error)?;
+    runbook.command_at_or_above(error.line?)
 }
 
 /// Returns the line of the last command that begins at or above `line`. Returns `None` if the file is neither a
