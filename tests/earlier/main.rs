@@ -27,7 +27,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 42] = [
+const RELEASES: [&str; 44] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -85,6 +85,9 @@ const RELEASES: [&str; 42] = [
     // 1.13.0
     "100408b",
     "100408b-killed",
+    // 1.14.0
+    "4026803",
+    "4026803-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];

@@ -175,6 +175,11 @@ fn the_manual_of_100408b_works() {
 }
 
 #[test]
+fn the_manual_of_4026803_works() {
+    play_changed("4026803");
+}
+
+#[test]
 fn the_other_examples_work_twice() {
     let root = unpack("cc0d525");
     play_all(root.path(), &[Page::parse("examples".to_owned(), EXAMPLES.to_owned())], 2);
