@@ -65,7 +65,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.14.0",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.14.1",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
@@ -79,7 +79,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "    localhost/cloudhsm-mgmt-util:1.14.0 service --dir /var/lib/hsmd/account \\",
+        "    localhost/cloudhsm-mgmt-util:1.14.1 service --dir /var/lib/hsmd/account \\",
         "packaging/try-image does this with podman",
     ),
     (
@@ -113,6 +113,7 @@ type Output = (&'static str, fn(&str));
 
 /// Checks of a page's output beyond what the page shows.
 const OUTPUT_CHECKS: &[Output] = &[
+    ("README.md", the_key_is_copied_and_shared),
     ("docs/reference/configuration.md", all_hsms_are_configured),
     ("docs/hsms/deployment.md", both_hsms_are_up),
     ("docs/clients/jce.md", the_jar_is_made_of_the_build_under_test),
@@ -295,6 +296,15 @@ fn messages_are_those_of_the_programs(pages: &[Page]) {
 
 fn the_jar_is_made_of_the_build_under_test(printed: &str) {
     assert!(printed.starts_with(&format!("/tmp/{}/debug/cloudhsm-jce-", play::TARGET)), "{printed}");
+}
+
+/// The README's example runs twice: as a script, and for its recording.
+fn the_key_is_copied_and_shared(printed: &str) {
+    for result in
+        ["syncKey success", "shareKey success on server 0", "shareKey success on server 1", "[=kcv-1]"]
+    {
+        assert_eq!(printed.matches(result).count(), 2, "{result}: {printed}");
+    }
 }
 
 fn the_quorum_creates_a_user(printed: &str) {
