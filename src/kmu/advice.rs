@@ -24,7 +24,8 @@ That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m
 
 const UNFIT_FOR_WRAPPING: &str = "\
 The key of -w must suit the mechanism, which by default takes an AES key, and have the attributes that -h names.
-The key of -k must not be a public key, an ML-DSA key, or a copy or the pair of the key of -w.";
+The key of -k must have a length that the mechanism takes.
+It must not be a public key, an ML-DSA key, or a copy or the pair of the key of -w.";
 
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {

@@ -59,6 +59,17 @@ fn address_of(error: &RestoreError) -> Option<SocketAddr> {
     if let RestoreError::AddressInUse(address) = error { Some(*address) } else { None }
 }
 
+/// Returns the addresses at which the HSMs of a backup have listened, as far as the backup tells.
+fn addresses_of(backup: &Backup) -> impl Iterator<Item = SocketAddr> {
+    let settings = &backup.settings;
+    // A member that is listed by a host name is taken to listen like the HSM that has written the backup.
+    settings
+        .members
+        .iter()
+        .map(|member| SocketAddr::new(member.hostname.parse().unwrap_or(settings.listen.ip()), member.port))
+        .chain([settings.listen])
+}
+
 impl RestoreArguments {
     /// Returns the error that says how to create the cluster at other addresses.
     fn address_in_use(&self, address: SocketAddr, backup: &Backup) -> HsmdError {
@@ -100,8 +111,8 @@ impl RestoreArguments {
             commands.push_str(&format!(" --first-node {first_node}"));
         }
 
-        // The settings in the directory may have been replaced, too, so the backup's address counts as well.
-        let may_run = may_have_running_hsm(&self.dir) || !is_free(backup.settings.listen);
+        // The settings in the directory may have been replaced, too, so the backup's addresses count as well.
+        let may_run = may_have_running_hsm(&self.dir) || !addresses_of(backup).all(is_free);
         let rescue = if may_run { format!("{RESCUE_FIRST}.\n") } else { String::new() };
         HsmdError::ClusterInTheWay {
             dir: self.dir.clone(),

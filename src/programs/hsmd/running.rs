@@ -14,6 +14,8 @@ use hsmd::serving::daemon::DaemonInfo;
 use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{KEY, STORE};
 
+use crate::common::RESCUE_FIRST;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long a store may be locked without a socket. A stopping HSM takes up to five seconds to finish its requests.
@@ -39,8 +41,8 @@ pub(super) enum ControlError {
     )]
     EarlierRelease(PathBuf),
     #[error(
-        "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`; end that \
-         process first",
+        "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`. \
+         {RESCUE_FIRST}. Then end that process",
         .0.display()
     )]
     Locked(PathBuf),

@@ -8,8 +8,7 @@ use super::diff::{OutputStarts, first_changed_command, first_difference, unified
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
-use crate::outcome::Outcome;
-use crate::outcome::{CommandResult, Unstable};
+use crate::outcome::{CommandResult, Outcome, Unstable};
 use crate::testbed::{Testbed, Unused};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;

@@ -114,7 +114,10 @@ fn restore_names_the_rescue_only_if_an_hsm_may_be_running() {
         ("hsmd backup cluster FILE", false),
         ("hsmd start cluster/hsm1", true),
         ("hsmd stop cluster", false),
-        ("cp -a cluster snapshot; hsmd start snapshot; sed -i /listen/s/127/192/ cluster/*/hsmd.json", true),
+        (
+            "cp -a cluster snapshot; hsmd start snapshot/hsm1; sed -i /listen/s/127/192/ cluster/*/hsmd.json",
+            true,
+        ),
         ("hsmd stop snapshot", false),
         ("echo damaged >cluster/hsm1/hsmd.json", true),
         ("rm -r cluster/hsm1", true),

@@ -113,6 +113,11 @@ fn a_waiting_zeroize_fails_both_start_and_stop() {
             "{}",
             failed.stderr
         );
+        assert!(
+            between(&failed.stderr, "locked", "end that process").contains("rescue"),
+            "{}",
+            failed.stderr
+        );
     }
 }
 

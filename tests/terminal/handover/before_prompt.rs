@@ -127,17 +127,18 @@ fn a_signal_at_the_handover_ends_the_program() {
 #[test]
 fn sigcont_does_not_end_the_wait_for_a_pipe() {
     let home = home();
-    let mut session = home.start(WAITING[0]);
+    let mut session = home.start(
+        "--dev 1 -c '#! setup listUsers' -c 'loginHSM CO admin password1' -c 'approveToken pipe' --prompt",
+    );
     // This returns once the console has opened the pipe. The console then waits until the pipe is closed.
     let writer = fs::File::options().write(true).open(home.path("pipe")).unwrap();
-    fs::write(home.path("pipe"), "password").unwrap();
     for _ in 0..20 {
         session.signal("CONT");
         sleep(Duration::from_millis(5));
     }
     drop(writer);
 
-    assert_has(&wait_for_handover(&mut session, PROMPT), "loginHSM success");
+    assert_has(&wait_for_handover(&mut session, PROMPT), "\"Multi Token File Path\" is missing");
 }
 
 /// A long paste arrives in parts, so the console must go on discarding until the input has paused.
