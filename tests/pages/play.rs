@@ -70,6 +70,7 @@ const TOOLS: &[(&str, &str)] = &[
     ("python3 ", "python"),
     ("pytest ", "pytest"),
     ("ssh-", "ssh"),
+    ("stand_in.py ", "python3"),
 ];
 
 /// Returns whether the tools for the lines that `runs` selects are installed. If not, the test is reported as skipped.

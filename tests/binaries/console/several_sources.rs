@@ -246,7 +246,8 @@ fn a_file_that_an_earlier_command_has_replaced_does_not_run() {
     let played = play(&[("plan", "listUsers\n")], &options).with_code(1);
     assert_eq!(commands(&played), ["loginHSM", "findAllKeys"]);
     let ending = "plan was replaced after the start; run it in another session\n\
-         cloudhsm_mgmt_util: the remaining commands were not run\n";
+         cloudhsm_mgmt_util: the remaining commands were not run\n\
+         the last command to run was -c:3, and no earlier command was undone\n";
     assert!(played.stderr.ends_with(ending), "{}", played.stderr);
 }
 

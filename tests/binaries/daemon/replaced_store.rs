@@ -37,7 +37,7 @@ fn a_snapshot_that_is_unpacked_over_a_running_cluster_takes_changes_only_after_a
 
     let refused = cluster.play(&login_and_create_dave()).with_code(1);
     assert!(refused.stdout.contains(REFUSAL) && !refused.stdout.contains("success"), "{}", refused.stdout);
-    assert!(refused.stderr.contains("The HSM's log has the cause"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("The HSM's log usually has the cause"), "{}", refused.stderr);
     let log = fs::read_to_string(cluster.path("hsm1/hsmd.log")).unwrap();
     assert!(
         log.contains(CAUSE) && log.contains("restart") && log.contains("stop the whole cluster"),
