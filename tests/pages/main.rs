@@ -24,6 +24,7 @@ mod play;
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::thread;
 
 use libtest_mimic::{Arguments, Trial};
 use page::Page;
@@ -157,7 +158,10 @@ fn main() {
 fn page_trial(page: Page) -> Trial {
     Trial::test(page.path.clone(), move || {
         let runs = |line: &str| NOT_RUN.iter().all(|(except, _)| *except != line);
-        if !play::has_tools(&page, runs) {
+        // A skipped test is reported under the name of its thread, and this harness does not name its threads.
+        let named = thread::Builder::new().name(page.path.clone());
+        let probed = page.clone();
+        if !named.spawn(move || play::has_tools(&probed, runs))?.join().unwrap() {
             return Ok(());
         }
         let sandbox = play::Sandbox::new();
