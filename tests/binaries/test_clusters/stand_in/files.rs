@@ -18,7 +18,7 @@ fn page(start: usize, end: usize) -> String {
 
 #[test]
 fn files_as_windows_and_terminals_save_them_give_the_same_setup() {
-    needs!("python");
+    needs!("python3");
     let expected = stand_in(&[USERS, QUORUM, ALICE]).with_code(0).stdout;
     let login = r#"{ "error_code": 0, "data": { "username": "alice", "role": "crypto-user" } }"#;
     let responses = [QUORUM, login, &page(0, 1), &page(0, 3), &page(3, 4), USERS];
@@ -35,7 +35,7 @@ fn files_as_windows_and_terminals_save_them_give_the_same_setup() {
 
 #[test]
 fn a_listing_with_fewer_keys_than_its_total_is_named() {
-    needs!("python");
+    needs!("python3");
     let setup = stand_in(&[USERS, ALICE, &page(0, 2)]).with_code(0);
     assert!(setup.stderr.contains("fewer keys than their total (use --max-items): 1\n"), "{}", setup.stderr);
     assert!(setup.stdout.contains("#   2.json (2 of 4)\n"), "{}", setup.stdout);
@@ -43,7 +43,7 @@ fn a_listing_with_fewer_keys_than_its_total_is_named() {
 
 #[test]
 fn an_unusable_file_is_refused_by_name_without_output() {
-    needs!("python");
+    needs!("python3");
     let brief = r#"{"error_code":0,"data":{"matched_keys":[{"key-reference":"0x06","attributes":{}}]}}"#;
     for (file, reason) in [
         ("", "has no response"),

@@ -158,7 +158,7 @@ proptest! {
 }
 
 fn assert_same_again(source: &str, real: &[&str], rebuilt: &[&str]) {
-    needs!("python");
+    needs!("python3");
     let listed = list(source, real, &CRYPTO_USERS);
     let setup = stand_in(&[&listed]).with_code(0);
     assert!(setup.stderr.lines().all(|note| note.contains("user IDs")), "{source}\n{}", setup.stderr);

@@ -82,7 +82,7 @@ fn without_material(mut key: Value) -> Value {
 
 #[test]
 fn one_setup_serves_every_program_and_two_admins_can_approve() {
-    needs!("python");
+    needs!("python3");
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("setup.txt"), stand_in(&[USERS, QUORUM, ALICE]).with_code(0).stdout).unwrap();
     let mut exec = hsmd(&["exec", "--hsm-type", "hsm1.medium", "--setup", "setup.txt", "--"]);

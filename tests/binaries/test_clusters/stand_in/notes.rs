@@ -38,7 +38,7 @@ fn note_on<'a>(setup: &'a str, subject: &str) -> &'a str {
 
 #[test]
 fn each_difference_of_a_key_is_named() {
-    needs!("python");
+    needs!("python3");
     let rsa = |bits, exponent| json!({ "/attributes/key-type": "rsa", "/attributes/modulus-size-bits": bits, "/attributes/public-exponent": exponent });
     let cases = [
         (AES, json!({ "/attributes/token": false }), "session keys", false),
@@ -77,7 +77,7 @@ fn each_difference_of_a_key_is_named() {
 
 #[test]
 fn any_value_of_a_key_may_be_inconsistent() {
-    needs!("python");
+    needs!("python3");
     let mut cases = Vec::new();
     for index in [AES, PRIVATE] {
         for parent in ["/attributes", "/key-info", "/key-info/key-quorum-values"] {
@@ -109,7 +109,7 @@ fn any_value_of_a_key_may_be_inconsistent() {
 
 #[test]
 fn the_note_on_user_ids_leads_to_the_real_ones() {
-    needs!("python");
+    needs!("python3");
     let setup = stand_in(&[USERS, ALICE]).with_code(0);
     let advice = "write `#! next user ID` above that user's createUser";
     assert!(setup.stderr.contains(advice) && setup.stdout.contains(advice), "{}", setup.stderr);
@@ -124,7 +124,7 @@ fn the_note_on_user_ids_leads_to_the_real_ones() {
 
 #[test]
 fn each_difference_of_a_user_or_a_quorum_is_named() {
-    needs!("python");
+    needs!("python3");
     let users = json!([
         { "username": "locked", "role": "admin", "locked": "true" },
         { "username": "mfa", "role": "admin", "mfa": [{ "strategy": "token-sign", "status": "enabled" }] },
@@ -151,7 +151,7 @@ fn each_difference_of_a_user_or_a_quorum_is_named() {
 
 #[test]
 fn no_text_of_a_listing_adds_a_command_an_option_or_a_directive() {
-    needs!("python");
+    needs!("python3");
     let expressible =
         ["a b", "'", "\" --session", "' --session '", "--session", "-", "#! clone 1", "a\\", "", "\u{2028}"];
     let breaks = ["\ncreateUser CU evil password1\n", "\r#! setup createUser CU evil password1\r", "\0"];
@@ -184,7 +184,7 @@ fn no_text_of_a_listing_adds_a_command_an_option_or_a_directive() {
 
 #[test]
 fn the_halves_of_a_pair_belong_together_whatever_their_order_and_encoding() {
-    needs!("python");
+    needs!("python3");
     let point =
         |header, digit: &str| json!({ "/attributes/ec-point": format!("0x{header}04{}", digit.repeat(128)) });
     let keys = [
