@@ -12,10 +12,9 @@ fn indented_lines(page: &str) -> Vec<&str> {
     page.lines().filter_map(|line| line.strip_prefix("    ")).collect()
 }
 
-/// Runs the commands of a page in a shell, in which `/tmp` stands for a directory of the test.
+/// Runs the commands of a page in a shell, in the directory of the test.
 fn shell(home: &Home, commands: &str) -> Session {
     let [directory, programs] = [home.0.path(), program_path("hsmd").parent().unwrap()].map(quoted);
-    let commands = commands.replace("/tmp/", &format!("{directory}/"));
     let script = format!("cd {directory}; PATH={programs}:$PATH\n{commands}");
     Session::start(&["sh", "-c", &script].map(str::to_owned), "xterm")
 }
@@ -31,7 +30,8 @@ fn check_shows_a_prompt_after_the_steps_above_its_example() {
     for (option, line, result) in [("--prompt", 6, "deleteUser success"), (with_line, 3, "deleteUser failed")]
     {
         let home = Home::with(&[]);
-        let mut session = shell(&home, &format!("{steps}{}", example.replace("--prompt", option)));
+        let commands = format!("{steps}{}", example.replace("--prompt", option));
+        let mut session = shell(&home, &commands.replace("/tmp/", &format!("{}/", quoted(home.0.path()))));
 
         assert_has(
             &wait_for_handover(&mut session, PROMPT),
