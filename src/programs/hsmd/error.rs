@@ -63,6 +63,13 @@ pub(super) enum HsmdError {
          To replace the running cluster, stop it; {LIST_DAEMONS}"
     )]
     TakenAddressAdvice,
+    /// The advice that follows, once, the errors of the HSMs whose stores are [locked](ControlError::Locked).
+    #[error(
+        "a store stays locked as long as the process that has locked it runs.\n\
+         {RESCUE_FIRST}.\n\
+         Then end that process"
+    )]
+    LockedStoreAdvice,
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     #[error("not started: {}", .0.join(", "))]
@@ -153,6 +160,10 @@ pub(super) enum HsmdError {
 }
 
 impl HsmdError {
+    pub(super) fn is_locked_store(&self) -> bool {
+        matches!(self, Self::Control(ControlError::Locked(_)))
+    }
+
     /// Fails with all these errors, if there are any. An error that repeats the one before it is dropped, because a
     /// closed standard output, for example, fails for every member alike.
     pub(super) fn of_all(mut errors: Vec<Self>) -> Result<(), Self> {

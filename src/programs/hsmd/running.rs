@@ -14,8 +14,6 @@ use hsmd::serving::daemon::DaemonInfo;
 use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{KEY, STORE};
 
-use crate::common::RESCUE_FIRST;
-
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How long a store may be locked without a socket. A stopping HSM takes up to five seconds to finish its requests.
@@ -41,8 +39,7 @@ pub(super) enum ControlError {
     )]
     EarlierRelease(PathBuf),
     #[error(
-        "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`. \
-         {RESCUE_FIRST}. Then end that process",
+        "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`",
         .0.display()
     )]
     Locked(PathBuf),
@@ -114,7 +111,8 @@ fn is_stopped_despite(error: &io::Error, hsm: &Path) -> bool {
     }
 }
 
-fn is_locked(hsm: &Path) -> bool {
+/// Returns whether a process has locked an HSM's store.
+pub(super) fn is_locked(hsm: &Path) -> bool {
     matches!(probe_store_lock(hsm), Some(Err(TryLockError::WouldBlock)))
 }
 

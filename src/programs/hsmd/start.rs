@@ -32,6 +32,8 @@ enum Outcome {
     Failed,
     /// Like `Failed`, and another program listens at the HSM's address.
     AddressTaken,
+    /// Like `Failed`, and a process without a control socket has locked the HSM's store.
+    StoreLocked,
 }
 
 pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
@@ -45,11 +47,14 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     let outcomes = in_parallel(members, |member| {
         start(member, format).unwrap_or_else(|error| {
             report(&error, format, Stream::Error);
-            Outcome::Failed
+            if error.is_locked_store() { Outcome::StoreLocked } else { Outcome::Failed }
         })
     });
     if outcomes.iter().any(|outcome| matches!(outcome, Outcome::AddressTaken)) {
         report(&HsmdError::TakenAddressAdvice, format, Stream::Error);
+    }
+    if outcomes.iter().any(|outcome| matches!(outcome, Outcome::StoreLocked)) {
+        report(&HsmdError::LockedStoreAdvice, format, Stream::Error);
     }
 
     let mut lines = String::new();
@@ -67,7 +72,7 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
                 let place = place.as_deref().unwrap_or("in another container");
                 lines.push_str(&format!("{hsm} is already running ({place})\n"));
             }
-            Outcome::Failed | Outcome::AddressTaken => failed.push(hsm),
+            Outcome::Failed | Outcome::AddressTaken | Outcome::StoreLocked => failed.push(hsm),
         }
     }
     if !started.is_empty()

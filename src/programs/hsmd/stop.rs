@@ -52,6 +52,9 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
             Err(error) => errors.push(error.into()),
         }
     }
+    if errors.iter().any(HsmdError::is_locked_store) {
+        errors.push(HsmdError::LockedStoreAdvice);
+    }
 
     // Wait even for an HSM that was stopped: a daemon that was still starting its HSMs may have opened it since.
     let deadline = Instant::now() + TIMEOUT;

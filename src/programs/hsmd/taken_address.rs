@@ -12,6 +12,7 @@ use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
 use tokio::net::TcpSocket;
 
+use super::running::is_locked;
 use crate::common::RESCUE_FIRST;
 use crate::console::report;
 
@@ -58,6 +59,7 @@ pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
 pub(super) fn may_have_running_hsm(dir: &Path) -> bool {
     let is_stopped = |hsm: &PathBuf| {
         matches!(is_served(hsm), Ok(false))
+            && !is_locked(hsm)
             && read_settings(hsm).is_ok_and(|settings| is_free(settings.listen))
     };
     !hsm_directories(dir).is_ok_and(|hsms| hsms.iter().all(is_stopped))

@@ -4,7 +4,7 @@
 use std::fs;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Process, inspectable_hsmd, utf8};
+use testutils::process::{Process, inspectable_hsmd, quoted, utf8};
 
 use super::clone::beside;
 use super::start::start;
@@ -126,4 +126,19 @@ fn restore_names_the_rescue_only_if_an_hsm_may_be_running() {
         let log = beside(&cluster, "hsmd restore cluster FILE").with_code(1).stderr;
         assert_eq!(log.contains("rescue"), may_run, "{step}: {log}");
     }
+}
+
+#[test]
+fn restore_names_the_rescue_if_only_the_lock_shows_that_an_hsm_runs() {
+    let [cluster, other] = [Cluster::new(1), Cluster::new(1)];
+    beside(&cluster, &format!("hsmd backup {} FILE", quoted(other.path("")))).with_code(0);
+    let _daemon = cluster.run();
+    fs::remove_file(cluster.path("hsm0/control.sock")).unwrap();
+    for file in ["hsm0/hsmd.json", "cloudhsm_mgmt_util.cfg"] {
+        fs::copy(other.path(file), cluster.path(file)).unwrap();
+    }
+
+    let log = beside(&cluster, "hsmd restore cluster FILE").with_code(1).stderr;
+
+    assert!(between(&log, "not restored", "stop it").contains("rescue"), "{log}");
 }

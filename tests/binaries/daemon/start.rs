@@ -101,23 +101,21 @@ fn an_hsm_of_a_console_is_a_failure() {
 
 #[test]
 fn a_waiting_zeroize_fails_both_start_and_stop() {
-    let cluster = Cluster::new(1);
-    let mut zeroize = Process::start(&mut hsmd(&["zeroize", utf8(&cluster.path("hsm0"))]));
-    zeroize.wait_for("to confirm: ");
+    let cluster = Cluster::new(2);
+    let _waiting = ["hsm0", "hsm1"].map(|hsm| {
+        let mut zeroize = Process::start(&mut hsmd(&["zeroize", utf8(&cluster.path(hsm))]));
+        zeroize.wait_for("to confirm: ");
+        zeroize
+    });
 
     let commands = ["start", "stop"].map(|verb| Process::start(&mut hsmd(&[verb, utf8(&cluster.path(""))])));
 
     for failed in commands.map(|command| command.end().with_code(1)) {
-        assert!(
-            failed.stdout.is_empty() && failed.stderr.contains("its store is locked"),
-            "{}",
-            failed.stderr
-        );
-        assert!(
-            between(&failed.stderr, "locked", "end that process").contains("rescue"),
-            "{}",
-            failed.stderr
-        );
+        let log = failed.stderr;
+        assert_eq!(failed.stdout, "");
+        assert_eq!(log.matches("its store is locked").count(), 2, "{log}");
+        assert_eq!(log.matches("rescue").count(), 1, "{log}");
+        assert!(between(&log, "locked", "end that process").contains("rescue"), "{log}");
     }
 }
 
