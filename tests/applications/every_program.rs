@@ -11,7 +11,7 @@ fn table(job: &str) {
 
 #[test]
 fn output_waits_for_its_reader_and_is_never_lost_silently() {
-    needs!("python");
+    needs!("python3");
     table("output");
 }
 
@@ -27,7 +27,7 @@ fn a_test_cluster_replaces_files_and_keeps_old_keys() {
 
 #[test]
 fn output_to_a_standard_stream_joins_what_is_there() {
-    needs!("python");
+    needs!("python3");
     table("standard_streams");
 }
 

@@ -31,25 +31,25 @@ fn the_junit_tests_of_the_algorithms_pass_and_violations_are_reported() {
 
 #[test]
 fn the_junit_tests_of_the_provider_pass() {
-    needs!("java", "junit", "python");
+    needs!("java", "junit");
     run_junit(&format!("--include-classname '{PROVIDER}'"));
 }
 
 #[test]
 fn the_junit_tests_of_random_call_sequences_pass() {
-    needs!("java", "junit", "python");
+    needs!("java", "junit");
     run_junit(&format!("--include-classname '{SEQUENCES}'"));
 }
 
 #[test]
 fn the_junit_tests_of_outages_pass() {
-    needs!("java", "junit", "python");
+    needs!("java", "junit");
     run_junit(&format!("--include-classname '{OUTAGES}'"));
 }
 
 #[test]
 fn the_other_junit_tests_and_the_example_pass() {
-    needs!("java", "junit", "python");
+    needs!("java", "junit");
     let report = run_junit(&format!("--exclude-classname '{ALGORITHMS}|{PROVIDER}|{SEQUENCES}|{OUTAGES}'"));
     assert_eq!(report.matches("Test run finished").count(), 2, "{report}");
 }

@@ -178,7 +178,7 @@ END
 }
 
 fn recovers_in_a_long_running_program(interface: &str) {
-    needs!("python");
+    needs!("python3");
     let script = r#"new_key P-256
         export -f import_key reference keys
         python3 "$PROJECT/tests/applications/libcrypto.py""#;

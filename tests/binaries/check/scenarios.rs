@@ -85,7 +85,7 @@ fn exec_takes_the_same_set_up() {
 
 #[test]
 fn a_directory_is_searched_and_the_report_is_junit_xml() {
-    needs!("python");
+    needs!("python3");
     let home = tempfile::tempdir().unwrap();
     let report = home.path().join("report.xml");
     let inner = home.path().join("<&>");

@@ -33,7 +33,7 @@ fn a_new_cluster_gets_its_first_key() {
 
 #[test]
 fn keys_are_found_page_by_page() {
-    needs!("jq", "python");
+    needs!("jq", "python3");
     let fixture = Fixture::new(1);
     let mut session = fixture.session();
     session.log_in(ALICE);

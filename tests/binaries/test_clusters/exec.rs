@@ -108,7 +108,7 @@ print(lines.readline().decode().strip("^C\r\n"), os.waitpid(pid, 0)[1])
 
 #[test]
 fn ctrl_c_reaches_the_program_once() {
-    needs!("python");
+    needs!("python3");
     let output = run(clean_command("python3").args(["-c", CTRL_C, env!("CARGO_BIN_EXE_hsmd")]), "");
     assert_eq!(output.with_code(0).stdout, "once 0\n");
 }
