@@ -92,7 +92,8 @@ impl<'a> SessionCore<'a> {
         }
         if self.is_in_check {
             return format!(
-                "{advice}\nTo use {other_tool} on this cluster, choose one of its commands in the file with --prompt=LINE"
+                "{advice}\nTo use {other_tool} on this cluster, run check again with --prompt=LINE, where LINE has a \
+                 command of that tool"
             );
         }
         format!("{advice}\nTo share a development cluster, start both tools with the same --dev-dir DIR")

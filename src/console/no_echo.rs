@@ -9,7 +9,8 @@ use nix::sys::signal::{SIGTSTP, SIGTTOU, SigSet, raise};
 use rustix::process::getpgrp;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr};
 
-/// A guard that keeps echo off. Echo returns when the last guard is dropped, or [`restore`] is called.
+/// A guard that keeps echo off. Echo returns when the last guard is dropped, or [`restore`] is called. After
+/// [`hand_over`], the existing guards have no effect.
 pub(crate) struct NoEcho(());
 
 struct Echo {
@@ -34,11 +35,12 @@ impl NoEcho {
     }
 
     /// Turns echo off whenever this job runs in the foreground, and never stops a background job. Call this before the
-    /// program starts a thread, which would otherwise receive Ctrl-Z. This also sets a first signal handler, so that no
-    /// signal ends the program with echo off.
+    /// program starts a thread, because only later threads inherit the blocking of SIGTSTP. This also sets a signal
+    /// handler that restores echo and ends the program; a script, `check` or a terminal later replaces that handler.
     pub(crate) fn in_foreground() -> io::Result<Self> {
-        // Some shells, such as dash, keep the modes of a job that Ctrl-Z stops. So all threads block that signal, and
-        // one waits for it. A signal handler would not do, because it would replace the default action for good.
+        // If Ctrl-Z stops a job whose echo is off, some shells, such as dash, leave echo off. So all threads block
+        // SIGTSTP, and one thread waits for that signal and restores echo before the program stops. A signal handler
+        // would not do, because it would replace the default action for good.
         let ctrl_z = SigSet::from(SIGTSTP);
         ctrl_z.thread_block()?;
         thread::Builder::new().spawn(move || while ctrl_z.wait().and_then(|_| suspend()).is_ok() {})?;
@@ -66,7 +68,8 @@ impl Drop for NoEcho {
 
 /// Stops the program as Ctrl-Z does, with echo on until the program continues.
 fn suspend() -> nix::Result<()> {
-    // The signal takes effect when it is unblocked. It is raised first, so that an early `fg` cancels it.
+    // SIGTSTP is blocked, so it stays pending until it is unblocked below. Raise it before restoring the modes: if `fg`
+    // comes meanwhile, its SIGCONT discards the pending signal, and the program does not stop after that `fg`.
     raise(SIGTSTP)?;
     let mut echo = lock();
     // If a shell script runs this program, that script has stopped already, and the job may be in the background. The
@@ -78,6 +81,7 @@ fn suspend() -> nix::Result<()> {
     {
         set_modes(&saved);
     }
+    // The program stops in this call, which returns when the job is continued.
     (SIGTSTP | SIGTTOU).thread_unblock()?;
 
     SigSet::from(SIGTSTP).thread_block()?;
@@ -110,7 +114,8 @@ pub(super) fn restore() {
     echo.show();
 }
 
-/// Ends the effect of all guards, also on Ctrl-Z, but leaves echo off. Returns the modes that the caller must restore.
+/// Call this when a `Terminal` takes over. Ends the effect of all guards, and unblocks SIGTSTP in this thread, but
+/// leaves echo off. If this module has changed the modes, returns the original modes, which the caller must restore.
 pub(super) fn hand_over() -> Option<Termios> {
     // A child process, such as a pager, would inherit the blocked signal.
     let _ = SigSet::from(SIGTSTP).thread_unblock();
@@ -120,10 +125,11 @@ pub(super) fn hand_over() -> Option<Termios> {
 }
 
 impl Echo {
-    /// Returns whether this module has turned echo off.
+    /// Turns echo off. Returns `false` if the modes are unreadable, or another program has turned echo off.
     fn hide(&mut self) -> bool {
         let Ok(current) = tcgetattr(io::stdin()) else { return false };
-        // Another program may be asking for a passphrase, as with `-f <(gpg …)`. Its modes are not the ones to restore.
+        // If echo is already off while this job is in the foreground, another program may be asking for a passphrase,
+        // as with `-f <(gpg …)`. Do not save that program's modes, because restoring them would leave echo off.
         if self.saved.is_none() && !current.local_modes.contains(LocalModes::ECHO) && !is_in_background() {
             return false;
         }

@@ -1,4 +1,4 @@
-//! The program's one listener for signals, which passes each signal to the current handler.
+//! The program's one listener for signals, which passes each signal except SIGCONT to the current handler.
 //!
 //! A script, a run of `check` and a terminal react differently to a signal, and with `--prompt` one of them follows
 //! another. Only the handler changes then, so every signal is handled exactly once, whenever it arrives.

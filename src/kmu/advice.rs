@@ -23,9 +23,9 @@ The key of -w, its pair or a copy is or was trusted, or a trusted RSA key has un
 That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m 7) in place of plain OAEP (-m 8).";
 
 const UNFIT_FOR_WRAPPING: &str = "\
-The key of -w must suit the mechanism, which by default takes an AES key, and have the attributes that -h names.
+The key of -w must suit the mechanism, which by default takes an AES key, and have the attributes that the help names.
 The key of -k must have a length that the mechanism takes.
-It must not be a public key, an ML-DSA key, or a copy or the pair of the key of -w.";
+That key must not be a public or ML-DSA key, a copy of the key of -w, or the other half of its pair.";
 
 /// Returns advice for the failure that has just been printed, or `None` if the message needs none.
 pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &str) -> Option<String> {

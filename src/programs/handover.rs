@@ -78,7 +78,8 @@ impl Handover {
 
         let (terminal, modes_guard) = self.open_terminal(tool, testbed, &setup.completion)?.leak();
         self.modes_guard.get_or_init(|| modes_guard);
-        // The terminal has the signals from here on. If the script has caught one, the caller ends the program by it.
+        // Opening the terminal has replaced the script's signal handler. If the script has caught a signal before that,
+        // show no prompt: the caller ends the program with that signal.
         if session.shell().console().ended_by().is_some() {
             session.shell().say_goodbye();
             return Ok(());
@@ -126,7 +127,7 @@ impl Handover {
 
 /// Discards what was typed ahead, and prints the notes that stand above the prompt.
 fn prepare_first_prompt(terminal: &mut Terminal, testbed: &Testbed) {
-    // Such a line may rely on a script that has failed since, and `deleteUser` asks for no confirmation.
+    // A line that was typed ahead may rely on a script that has failed since, and `deleteUser` needs no confirmation.
     if terminal.discard_input() {
         terminal.warn("note: what was typed before this prompt was discarded");
     }

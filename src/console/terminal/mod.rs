@@ -167,7 +167,8 @@ impl Terminal {
         }
         self.show_status(String::new());
         self.has_reported_wait = false;
-        // A signal belongs to the phase in which it has arrived: before the first prompt, Ctrl-C ends the program.
+        // Ctrl-C ends the program before the first prompt, but not at a prompt. So before the phase changes, handle the
+        // signals that have already arrived.
         handle_pending_signals();
         self.tty.enter(TtyPhase::Prompting);
         if self.tty.take_interrupt() {

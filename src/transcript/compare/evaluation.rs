@@ -60,7 +60,7 @@ pub(crate) struct Evaluation {
     pub(crate) has_new_failure: bool,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
-    /// Whether the file is a page that is warned of a command that it leaves out.
+    /// Whether the file is a page with a warning about a valid command that does not run.
     pub(crate) has_lost_step: bool,
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
     /// its output.

@@ -94,7 +94,8 @@ impl Playback {
 
         // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
         // Markdown page may show the whole startup banner of a tool. But if all commands of a page are left out by
-        // mistake, its banner is not what the page was meant to check.
+        // mistake, its banner is not what the page was meant to check. Here, unlike in `has_command`, a hidden command
+        // counts even if the page does not show its output.
         let has_any_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
         let banner_counts = evaluation.has_whole_banner && (has_any_command || !evaluation.has_lost_step);
         let has_other_check = if form.counts_setup() { log.has_set_up } else { banner_counts };

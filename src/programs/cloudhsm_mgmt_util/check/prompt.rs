@@ -44,7 +44,7 @@ enum NoPrompt {
     OtherDifference,
     #[error("the check has not finished")]
     Unfinished,
-    #[error("the check has not finished; --prompt={0} stops at the last command above the error")]
+    #[error("the check has not finished; --prompt={0} stops before the last command at or above the error")]
     UnfinishedBelow(usize),
     #[error("a pipe or a device is used before line {0}, and cannot be used again")]
     Unrepeatable(usize),
@@ -153,7 +153,7 @@ fn adapt_hints(session: &mut ToolSession<'_>) {
     }
 }
 
-/// Returns the line of the last command above the error that has ended a check.
+/// Returns the line of the last command at or above the error that has ended a check.
 fn command_above_error(runbook: &Runbook, case: &Case) -> Option<usize> {
     let error = case.findings.iter().find(|finding| finding.kind.severity() == Severity::Error)?;
     runbook.command_at_or_above(error.line?)
