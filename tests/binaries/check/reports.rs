@@ -87,6 +87,20 @@ fn a_banner_saves_no_page_whose_commands_are_all_left_out_by_mistake() {
 }
 
 #[test]
+fn a_failed_start_counts_like_a_command_if_the_page_shows_it() {
+    let directives = "<!-- #! cluster 1 -->\n<!-- #! server 0 is down -->\n<!-- #! run -->\n";
+    let start = fenced("$ /opt/cloudhsm/bin/cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg");
+    let failure =
+        format!("<!-- #! output -->\n{}", fenced("Connection to one of servers failed, exiting..."));
+    let lost = fenced("listUsers");
+
+    for (output, code) in [(failure.as_str(), 0), ("", 1)] {
+        let report = Page::new(format!("{directives}{start}{output}Then:\n\n{lost}")).report(&[], code);
+        assert_eq!(report.contains("it runs no command"), code == 1, "{report}");
+    }
+}
+
+#[test]
 fn a_pasted_screen_may_name_the_variables_of_a_refused_login() {
     let login = "CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=app:stale_one cloudhsm-cli key list";
     let script = login.replace("cloudhsm-cli", &quoted(program_path("cloudhsm-cli"))) + " 2>&1";
