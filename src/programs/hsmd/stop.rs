@@ -12,7 +12,7 @@ use hsmd::storage::directory::{DirectoryError, STORE};
 
 use super::error::HsmdError;
 use super::print;
-use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
+use super::running::{ControlError, find_daemon, in_parallel, is_locked, wait_until_stopped};
 use super::taken_address::warn_if_stopped_but_taken;
 use crate::common::{belongs_to_unit, start_command, stop_command};
 
@@ -30,7 +30,9 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 
     // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
     let daemons = in_parallel(&hsms, |hsm| find_daemon(hsm));
-    warn_if_stopped_but_taken(&members);
+    // An HSM whose store is locked is not stopped. If it has no control socket, it gets an error and advice below.
+    let unlocked: Vec<_> = members.iter().filter(|hsm| !is_locked(hsm)).cloned().collect();
+    warn_if_stopped_but_taken(&unlocked);
 
     let mut errors = Vec::new();
     let mut awaited = Vec::new();

@@ -42,6 +42,17 @@ fn stop_and_backup_warn_once_of_the_hsms_that_they_cannot_reach() {
 }
 
 #[test]
+fn stop_does_not_call_an_hsm_stopped_that_has_lost_only_its_socket() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+
+    let log = beside(&cluster, "rm cluster/*/control.sock; hsmd stop cluster").with_code(1).stderr;
+
+    assert!(!log.contains(WARNING), "{log}");
+    assert_eq!(log.matches("rescue").count(), 1, "{log}");
+}
+
+#[test]
 fn hsms_that_run_or_have_just_stopped_get_no_warning() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
