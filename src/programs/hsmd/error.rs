@@ -160,10 +160,6 @@ pub(super) enum HsmdError {
 }
 
 impl HsmdError {
-    pub(super) fn is_locked_store(&self) -> bool {
-        matches!(self, Self::Control(ControlError::Locked(_)))
-    }
-
     /// Fails with all these errors, if there are any. An error that repeats the one before it is dropped, because a
     /// closed standard output, for example, fails for every member alike.
     pub(super) fn of_all(mut errors: Vec<Self>) -> Result<(), Self> {

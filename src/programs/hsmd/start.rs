@@ -14,7 +14,7 @@ use super::detach::{self, Spawned};
 use super::error::HsmdError;
 use super::log::{LogFormat, report, warn};
 use super::print;
-use super::running::{find_daemon, in_parallel, take_turn_to_start};
+use super::running::{ControlError, find_daemon, in_parallel, take_turn_to_start};
 use super::taken_address::{is_address_taken, wait_for_addresses_of};
 use crate::common::belongs_to_unit;
 use crate::console::Stream;
@@ -47,7 +47,10 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     let outcomes = in_parallel(members, |member| {
         start(member, format).unwrap_or_else(|error| {
             report(&error, format, Stream::Error);
-            if error.is_locked_store() { Outcome::StoreLocked } else { Outcome::Failed }
+            match error {
+                HsmdError::Control(ControlError::Locked(_)) => Outcome::StoreLocked,
+                _ => Outcome::Failed,
+            }
         })
     });
     if outcomes.iter().any(|outcome| matches!(outcome, Outcome::AddressTaken)) {

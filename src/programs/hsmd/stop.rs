@@ -12,7 +12,7 @@ use hsmd::storage::directory::{DirectoryError, STORE};
 
 use super::error::HsmdError;
 use super::print;
-use super::running::{ControlError, find_daemon, in_parallel, is_locked, wait_until_stopped};
+use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
 use super::taken_address::warn_if_stopped_but_taken;
 use crate::common::{belongs_to_unit, start_command, stop_command};
 
@@ -29,14 +29,18 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
     let hsms: Vec<_> = members.iter().cloned().chain(others).collect();
 
     // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
-    let daemons = in_parallel(&hsms, |hsm| find_daemon(hsm));
-    // An HSM whose store is locked is not stopped. If it has no control socket, it gets an error and advice below.
-    let unlocked: Vec<_> = members.iter().filter(|hsm| !is_locked(hsm)).cloned().collect();
-    warn_if_stopped_but_taken(&unlocked);
+    let daemons = in_parallel(&hsms, |hsm| (hsm, find_daemon(hsm)));
+    let stopped_members: Vec<_> = daemons
+        .iter()
+        .filter(|(hsm, daemon)| members.contains(hsm) && matches!(daemon, Ok(None)))
+        .map(|&(hsm, _)| hsm.clone())
+        .collect();
+    warn_if_stopped_but_taken(&stopped_members);
 
+    let mut lock_errors = Vec::new();
     let mut errors = Vec::new();
     let mut awaited = Vec::new();
-    for (hsm, daemon) in hsms.iter().zip(daemons) {
+    for (hsm, daemon) in daemons {
         match daemon {
             Ok(Some(daemon)) => match check_scope(&daemon, hsm, dir, &members) {
                 Ok(()) => {
@@ -51,11 +55,12 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
                 awaited.push((hsm, format!("{} is {state}\n", hsm.display())));
             }
             Ok(None) => {}
+            Err(error @ ControlError::Locked(_)) => lock_errors.push(error.into()),
             Err(error) => errors.push(error.into()),
         }
     }
-    if errors.iter().any(HsmdError::is_locked_store) {
-        errors.push(HsmdError::LockedStoreAdvice);
+    if !lock_errors.is_empty() {
+        lock_errors.push(HsmdError::LockedStoreAdvice);
     }
 
     // Wait even for an HSM that was stopped: a daemon that was still starting its HSMs may have opened it since.
@@ -67,7 +72,8 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
             errors.push(HsmdError::StillRunning(hsm.clone(), TIMEOUT.as_secs()));
         }
     }
-    HsmdError::of_all(errors)
+    // The advice on locked stores names the rescue, so it precedes the other errors, which may advise ending a process.
+    HsmdError::of_all(lock_errors.into_iter().chain(errors).collect())
 }
 
 /// Returns the directories of the members, even of damaged or missing members, but not those with a foreign HSM.

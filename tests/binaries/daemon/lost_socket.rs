@@ -53,6 +53,17 @@ fn stop_does_not_call_an_hsm_stopped_that_has_lost_only_its_socket() {
 }
 
 #[test]
+fn stop_names_the_rescue_before_it_advises_killing_a_shared_process() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+    let script = "mkdir moved; mv cluster/* moved; rm moved/hsm1/control.sock; hsmd stop moved";
+
+    let log = beside(&cluster, script).with_code(1).stderr;
+
+    assert!(between(&log, "hsmd: ", "`kill").contains("rescue"), "{log}");
+}
+
+#[test]
 fn hsms_that_run_or_have_just_stopped_get_no_warning() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
