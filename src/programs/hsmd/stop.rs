@@ -30,12 +30,13 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
 
     // Look at every HSM before stopping any, because several HSMs may stop with one daemon.
     let daemons = in_parallel(&hsms, |hsm| (hsm, find_daemon(hsm)));
-    let stopped_members: Vec<_> = daemons
+    // A member that is locked without a socket is not stopped. It gets an error and advice below, and so no warning.
+    let possibly_stopped: Vec<_> = daemons
         .iter()
-        .filter(|(hsm, daemon)| members.contains(hsm) && matches!(daemon, Ok(None)))
+        .filter(|(hsm, daemon)| members.contains(hsm) && !matches!(daemon, Err(ControlError::Locked(_))))
         .map(|&(hsm, _)| hsm.clone())
         .collect();
-    warn_if_stopped_but_taken(&stopped_members);
+    warn_if_stopped_but_taken(&possibly_stopped);
 
     let mut lock_errors = Vec::new();
     let mut errors = Vec::new();
