@@ -74,7 +74,7 @@ fn many_processes_log_in_at_once() {
     needs!("pkcs11-tool");
     let output = exec(
         "",
-        r#"seq 128 | xargs -P 128 -I N pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" --list-objects"#,
+        r#"seq 128 | xargs -P 128 -I {} pkcs11-tool --module "$PKCS11_MODULE_PATH" --login --pin "$CLOUDHSM_PIN" --list-objects"#,
     );
     assert_eq!(output.stderr.matches("Using slot").count(), 128);
 }
