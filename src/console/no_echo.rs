@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{io, thread};
 
-use nix::sys::signal::{SIGTSTP, SIGTTOU, SigSet, raise};
+use nix::sys::signal::{SIGTSTP, SIGTTOU, SigSet, SigmaskHow, raise};
 use rustix::process::getpgrp;
 use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcgetpgrp, tcsetattr};
 
@@ -72,17 +72,10 @@ fn suspend() -> nix::Result<()> {
     // comes meanwhile, its SIGCONT discards the pending signal, and the program does not stop after that `fg`.
     raise(SIGTSTP)?;
     let mut echo = lock();
-    // If a shell script runs this program, that script has stopped already, and the job may be in the background. The
-    // modes are restored even then, unless the shell has set its own. The kernel allows that if SIGTTOU is blocked.
-    SigSet::from(SIGTTOU).thread_block()?;
-    if let Some(saved) = echo.saved.take()
-        && tcgetattr(io::stdin())
-            .is_ok_and(|current| current.local_modes == saved.local_modes - LocalModes::ECHO)
-    {
-        set_modes(&saved);
-    }
+    // If a shell script runs this program, that script has stopped already, and the job may be in the background.
+    echo.show_even_in_background();
     // The program stops in this call, which returns when the job is continued.
-    (SIGTSTP | SIGTTOU).thread_unblock()?;
+    SigSet::from(SIGTSTP).thread_unblock()?;
 
     SigSet::from(SIGTSTP).thread_block()?;
     // Without job control, the kernel has ignored the signal, and sends no SIGCONT.
@@ -107,11 +100,13 @@ fn try_to_hide() -> bool {
     echo.guards == 0 || (!is_in_background() && echo.hide())
 }
 
-/// Ends the effect of all guards, and turns echo back on.
+/// Ends the effect of all guards, and turns echo back on. Call this before a signal ends the program.
 pub(super) fn restore() {
     let mut echo = lock();
     echo.guards = 0;
-    echo.show();
+    // If a shell script runs this program, the signal may have ended that script first. The user's shell has then taken
+    // the terminal back, with echo still off.
+    echo.show_even_in_background();
 }
 
 /// Call this when a `Terminal` takes over. Ends the effect of all guards, and unblocks SIGTSTP in this thread, but
@@ -140,10 +135,23 @@ impl Echo {
     }
 
     fn show(&mut self) {
-        // In the background, the modes belong to the shell. Setting them there would also stop this process with
-        // SIGTTOU, just when `kill` is meant to end it.
+        // In the background, the modes belong to the shell, and setting them would stop this process with SIGTTOU.
         if let Some(modes) = self.saved.take_if(|_| !is_in_background()) {
             set_modes(&modes);
+        }
+    }
+
+    /// Turns echo back on, unless the shell has set its own modes since it took the terminal back.
+    fn show_even_in_background(&mut self) {
+        let Some(saved) = self.saved.take() else { return };
+        let hidden = saved.local_modes - LocalModes::ECHO;
+        let is_unchanged = tcgetattr(io::stdin()).is_ok_and(|current| current.local_modes == hidden);
+        // The kernel lets a background job set the modes if SIGTTOU is blocked.
+        if (is_unchanged || !is_in_background())
+            && let Ok(earlier_mask) = SigSet::from(SIGTTOU).thread_swap_mask(SigmaskHow::SIG_BLOCK)
+        {
+            set_modes(&saved);
+            let _ = earlier_mask.thread_set_mask();
         }
     }
 }

@@ -74,6 +74,25 @@ fn every_signal_that_ends_the_program_restores_the_terminal() {
     }
 }
 
+/// One signal may end both a wrapper script and the console. If the wrapper ends first, the shell takes the terminal
+/// back before the console handles its signal.
+#[test]
+fn a_signal_restores_echo_after_the_end_of_a_wrapper_unless_the_shell_has_set_its_own_modes() {
+    for (shell_command, echoes) in [("true", true), ("stty -icanon", false)] {
+        let home = home();
+        // The console holds the lock for as long as it runs.
+        let wrapper = r#"sh -c 'echo $$ >job; exec 3>lock; flock 3; "$@"; exit' wrapper"#;
+        let afterwards = format!("{shell_command}; kill -TERM -$(cat job); flock lock echo ended.; read _");
+        let mut session = in_shell(&home, &format!("{wrapper} CONSOLE {}; {afterwards}", WAITING[0]));
+        wait_until(|| !session.echoes());
+
+        succeed(clean_command("sh").args(["-c", "kill $(cat job)"]).current_dir(home.0.path()));
+
+        session.wait_for("ended.");
+        assert_eq!(session.echoes(), echoes, "{shell_command}");
+    }
+}
+
 #[test]
 fn echo_is_on_only_while_ctrl_z_has_stopped_the_job() {
     for arguments in WAITING {
