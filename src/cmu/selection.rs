@@ -1,20 +1,37 @@
-//! Keeps a piped script from changing the wrong servers after its `server` command has failed.
+//! Keeps a piped script from changing the wrong servers after its `server` or `exit` command has failed.
 //!
 //! Piped input goes on after a failure. After a failed `server 7`, a `deleteUser` that was meant for one server would
-//! thus go to all servers, or to the server that was selected before.
+//! thus go to all servers, or to the server that was selected before. After a failed `exit`, a `deleteUser` that was
+//! meant for all servers would go to only one.
 
 use super::{Session, Stop};
 
-/// Remembers a line that has failed to select a server.
+/// Remembers a line that has failed to select the servers that commands go to.
 #[derive(Default)]
 pub(crate) struct SelectionGuard {
     pub(crate) policy: AfterFailedSelection,
-    /// The number of the script's last line that was meant to select a server, unless a server has been selected since,
-    /// or `exit` has chosen all servers.
-    failed_line: Option<usize>,
+    /// The number of the script's last such line, and the command that it was meant to be. This is `None` again once a
+    /// server has been selected, or `exit` has chosen all servers.
+    failed_line: Option<(usize, SelectionCommand)>,
 }
 
-/// What happens to a change that follows a failed `server` command.
+/// A command that selects the servers that later commands go to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SelectionCommand {
+    Server,
+    Exit,
+}
+
+impl SelectionCommand {
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Server => "server",
+            Self::Exit => "exit",
+        }
+    }
+}
+
+/// What happens to a change that follows a failed [`SelectionCommand`].
 #[derive(Clone, Copy, Default)]
 pub(crate) enum AfterFailedSelection {
     /// The change is made.
@@ -26,10 +43,14 @@ pub(crate) enum AfterFailedSelection {
 }
 
 impl Session<'_> {
-    /// Call this before a line that is meant to select a server, even if the line is misspelt. The line counts as
+    /// Call this before a line that is meant to be this command, even if the line is misspelt. The line counts as
     /// failed until [`clear_failed_selection`](Self::clear_failed_selection) is called.
-    pub(crate) fn assume_selection_fails(&mut self) {
-        self.selection.failed_line = self.console.last_command_line_number();
+    pub(crate) fn assume_selection_fails(&mut self, command: SelectionCommand) {
+        // In global mode, commands already go where `exit` would send them.
+        if command == SelectionCommand::Exit && self.pinned.is_none() {
+            return;
+        }
+        self.selection.failed_line = self.console.last_command_line_number().map(|line| (line, command));
     }
 
     /// Records that commands now go where the script wants them.
@@ -37,11 +58,11 @@ impl Session<'_> {
         self.selection.failed_line = None;
     }
 
-    /// Fails if the running command may not change anything, because a `server` command has failed. Call this after the
-    /// command's prompts, so that a script's answers are not read as commands.
+    /// Fails if the running command may not change anything, because a [`SelectionCommand`] has failed. Call this after
+    /// the command's prompts, so that a script's answers are not read as commands.
     pub(super) fn check_selection(&mut self) -> Result<(), Stop> {
-        let Some(line) = self.selection.failed_line else { return Ok(()) };
-        let cause = format!("the server command in line {line} has failed");
+        let Some((line, command)) = self.selection.failed_line else { return Ok(()) };
+        let cause = format!("the {} command in line {line} has failed", command.name());
 
         match self.selection.policy {
             AfterFailedSelection::Change => Ok(()),

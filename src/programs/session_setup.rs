@@ -56,7 +56,7 @@ impl SessionSetup<'_> {
     }
 
     /// Gives a session what only a program has: the command log, completion, quiet or JSON output, the policy for a
-    /// failed `server` command, and whether `hsmd exec` has activated its cluster.
+    /// failed `server` or `exit`, and whether `hsmd exec` has activated its cluster.
     pub(super) fn prepare(
         &self,
         session: &mut ToolSession<'_>,
@@ -112,7 +112,7 @@ fn is_activated_by_exec(testbed: &Testbed) -> bool {
     testbed.is_temporary() && Path::new(&directory).join(ACTIVATED_BY_SETUP).exists()
 }
 
-/// Decides what happens to a change after a failed `server` command.
+/// Decides what happens to a change after a failed `server` or `exit`.
 ///
 /// Only piped input goes on after a failure unnoticed and by default. A person sees the failure, and the author of a
 /// script who passes `--on-error` has chosen what follows it.

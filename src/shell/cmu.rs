@@ -3,9 +3,10 @@
 //!
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
+use super::intended_selection::intended_selection;
 use super::misplaced::{self, Prompt};
 use super::{Shell, is_failure, state};
-use crate::cmu::{COMMANDS, Command, SERVER_COMMAND, Session};
+use crate::cmu::{COMMANDS, Command, Session};
 use crate::command::{LookupError, split};
 use crate::console::{Console, Input, redact_complete_line, redact_every_word};
 use crate::outcome::{CommandResult, ErrorKind, Outcome};
@@ -37,8 +38,8 @@ impl Shell for Session<'_> {
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         self.descriptors.was_read_by_command = false;
-        if is_meant_to_select_server(line) {
-            self.assume_selection_fails();
+        if let Some(command) = intended_selection(line) {
+            self.assume_selection_fails(command);
         }
 
         let (name, outcome) = match COMMANDS.find(word) {
@@ -72,8 +73,8 @@ impl Shell for Session<'_> {
     fn skip_line(&mut self) {
         if let Some(line) = self.console.rejected_line() {
             self.skip_unread_password(line.expose());
-            if is_meant_to_select_server(line.expose()) {
-                self.assume_selection_fails();
+            if let Some(command) = intended_selection(line.expose()) {
+                self.assume_selection_fails(command);
             }
         }
         self.record("", "", Outcome::Failed);
@@ -83,17 +84,6 @@ impl Shell for Session<'_> {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.disconnect();
         self.descriptors.warn_of_unread_lines();
-    }
-}
-
-/// Returns whether the line is a `server` command, or a typo for which that command is suggested, such as `server1`.
-/// `server -h` only asks for help.
-fn is_meant_to_select_server(line: &str) -> bool {
-    let Some((word, arguments)) = split(line) else { return false };
-    match COMMANDS.find(word) {
-        Ok(command) => COMMANDS.or_help(command, arguments).0.name == SERVER_COMMAND.name,
-        Err(LookupError::Nothing { nearest, .. }) => nearest == Some(SERVER_COMMAND.name),
-        Err(LookupError::Ambiguous { .. }) => false,
     }
 }
 

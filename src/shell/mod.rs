@@ -4,6 +4,7 @@
 
 mod cli;
 mod cmu;
+mod intended_selection;
 mod kmu;
 mod lines;
 mod masked;

@@ -4,7 +4,7 @@ use crate::cmu::arguments::SERVER;
 use crate::cmu::session::no_such_server;
 use crate::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
 
-pub(crate) static COMMAND: Command = Command {
+pub(super) static COMMAND: Command = Command {
     name: "server",
     arguments: &[SERVER],
     summary: "Send commands to one server only (server mode)",
@@ -17,6 +17,9 @@ A change in server mode makes the HSMs differ, so use it only for repairs.",
     permission: None,
     build: |args| Ok(Box::new(EnterServerMode { number: args.number(&SERVER)? })),
 };
+
+/// The beginning of the line that a successful command prints.
+pub(crate) const SERVER_MODE_NOTICE: &str = "Server is in";
 
 struct EnterServerMode {
     number: usize,
@@ -42,7 +45,7 @@ impl Action for EnterServerMode {
             Some(server) if server.is_trusted() => "E2",
             Some(_) | None => "Unencrypted",
         };
-        session.console.print(&format!("Server is in '{mode}' mode...\n"));
+        session.console.print(&format!("{SERVER_MODE_NOTICE} '{mode}' mode...\n"));
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! After a failed `server` command, a piped script does not change servers that it has not meant.
+//! After a failed `server` or `exit` command, a piped script does not change servers that it has not meant.
 
 use std::fs;
 
@@ -52,6 +52,52 @@ fn every_way_to_miss_a_server_holds_back_a_deletion() {
 }
 
 #[test]
+fn text_around_a_server_command_holds_back_a_deletion() {
+    let cluster = Cluster::populated(2);
+    for failed in [
+        "aws-cloudhsm>server 1",
+        "aws-cloudhsm> server 1\nServer is in 'E2' mode...\nserver1> listUsers",
+        "aws-cloudhsm>server1",
+        "aws-cloudhsm>server 1 # the clone",
+        "server0>server 1",
+        "$ server 1",
+        "aws-cloudhsm > server1",
+        "2. Run `server 1`",
+        "exit server 1",
+        "listUsers; server 1",
+    ] {
+        let log = pipe(&cluster, &[], &format!("{failed}\ndeleteUser CU bob")).with_code(1).stderr;
+        assert!(log.contains(REFUSAL), "{failed}: {log}");
+    }
+    assert_eq!(copies_of(&cluster, "bob"), 2);
+}
+
+#[test]
+fn every_way_to_miss_an_exit_holds_back_a_deletion() {
+    let cluster = Cluster::populated(2);
+    for failed in [
+        "server0>exit",
+        "server0> exit",
+        "server0>exti",
+        "exti",
+        "EXIT",
+        "exit now",
+        "exit # all",
+        "exit;listUsers",
+        "$ EXIT",
+        "server0 > exit",
+        "3. exit",
+        "exit\u{a0}now",
+    ] {
+        let log = pipe(&cluster, &[], &format!("server 0\n{failed}\ndeleteUser CU bob")).with_code(1).stderr;
+        let refusal =
+            "stdin:4: deleteUser failed: the exit command in line 3 has failed, so nothing was changed";
+        assert!(log.contains(refusal), "{failed}: {log}");
+    }
+    assert_eq!(copies_of(&cluster, "bob"), 2);
+}
+
+#[test]
 fn a_refused_change_consumes_its_answers() {
     let cluster = Cluster::populated(2);
     for change in [
@@ -95,12 +141,17 @@ fn changes_go_on_if_the_script_says_where_or_that_they_should() {
         (&[], "server -h\nxyzzy", 2),
         (&["--on-error", "continue"], "server 7", 2),
         (&[], &relogin, 2),
+        (&[], "y\ninfo server 7\ninfo server 0\nloginHSM success on server 0(10.0.0.1)\nexti", 2),
+        (&[], "server 0\nServer is in 'E2' mode...\ny\nhelp exit\nexit -h\nserver0>listUsers", 1),
+        (&[], "server 0\nnext\nDid you mean exit?\nserver0>info server 1", 1),
+        (&[], "server 0\nexti\nexit", 2),
+        (&["--on-error", "continue"], "server 0\nexti", 1),
     ]
     .into_iter()
     .enumerate()
     {
         let log = pipe(&cluster, options, &format!("{lines}\ncreateUser CU new{index} secret123\ny")).stderr;
-        assert!(!log.contains("the server command"), "{lines}: {log}");
+        assert!(!log.contains("command in line"), "{lines}: {log}");
         assert_eq!(copies_of(&cluster, &format!("new{index}")), copies, "{lines}");
     }
 }
