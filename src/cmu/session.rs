@@ -20,6 +20,7 @@ use super::arguments::descriptors::PasswordDescriptors;
 use super::arguments::key_source::KeySource;
 use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
 use super::compare::RecentUsers;
+use super::fan_out::replication::ReplicationNotes;
 use super::selection::SelectionGuard;
 use super::{Stop, Tally};
 use crate::command::CompletionData;
@@ -97,7 +98,7 @@ pub struct Session<'a> {
     pub(crate) is_activated_by_exec: bool,
     /// The position of the next password in each file descriptor that `-fd` has named.
     pub(crate) descriptors: PasswordDescriptors,
-    /// Holds back a script's changes after a failed `server` command.
+    /// Holds back a script's changes after a failed `server` or `exit` command.
     pub(crate) selection: SelectionGuard,
     /// Tells a script which server its current file has selected.
     pub(crate) carry_over: CarryOver,
@@ -111,8 +112,10 @@ pub struct Session<'a> {
     /// named at startup. If a command such as `createUser` finds any other HSM in the cluster, it warns that this HSM
     /// has missed the change.
     pub(super) known_members: Option<Config>,
-    /// The servers' user lists, which consecutive `syncKey` commands reuse.
+    /// The servers' user lists, which consecutive `syncKey` and `setAttribute` commands reuse.
     pub(crate) recent_users: RecentUsers,
+    /// What the operator has been told about each cluster's replication.
+    pub(super) replication_notes: ReplicationNotes,
     /// The servers on which a user's password has proved to differ from that on other servers.
     pub(super) refused_logins: RefusedLogins,
     /// Each user who has needed a second factor, with the text ` -2fa PATH`. Advice appends that text when it suggests
@@ -164,6 +167,7 @@ impl<'a> Session<'a> {
             running: None,
             known_members: None,
             recent_users: RecentUsers::default(),
+            replication_notes: ReplicationNotes::default(),
             refused_logins: RefusedLogins::default(),
             second_factors: Vec::new(),
         }
@@ -348,13 +352,25 @@ impl<'a> Session<'a> {
         self.watched(async |cluster| cluster.uncounted(work).await)
     }
 
+    /// Like [`replies`](Self::replies), for a request that is sent [`without_fault_count`](Self::without_fault_count).
+    pub(super) fn replies_without_fault_count<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        operation: O,
+    ) -> Vec<(usize, O::Reply)> {
+        let responses = self
+            .without_fault_count(async |cluster| cluster.read(scope, operation).await)
+            .unwrap_or_default();
+        scope.iter().zip(responses).filter_map(|(number, response)| Some((*number, response.ok()?))).collect()
+    }
+
     /// Like [`reply`](Self::reply), for a request that is sent [`without_fault_count`](Self::without_fault_count).
     pub(super) fn reply_without_fault_count<O: Operation>(
         &mut self,
         number: usize,
         operation: O,
     ) -> Option<O::Reply> {
-        self.without_fault_count(async |cluster| cluster.read(&[number], operation).await).ok()?.pop()?.ok()
+        self.replies_without_fault_count(&[number], operation).pop().map(|(_, reply)| reply)
     }
 
     /// Returns whether to send requests that only serve a hint or a warning.

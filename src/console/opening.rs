@@ -65,6 +65,12 @@ pub fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
+/// Returns whether a console's lines are typed, or are those of a person whom `check` imitates. Unlike
+/// [`Console::has_person`], this also holds before a person has been detected, and with redirected output.
+pub(crate) fn is_typed_at(console: &dyn Console) -> bool {
+    console.has_person() || (console.reads_standard_input() && io::stdin().is_terminal())
+}
+
 /// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
 /// scripts.
 ///

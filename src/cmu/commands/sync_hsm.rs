@@ -13,11 +13,12 @@ use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::compare::{
     CopyPlan, Inventories, Labels, Name, Selection, fetch_inventories, format_preview, plan_copies,
-    warn_before_plan, warn_of_locked_cos,
+    warn_before_plan, warn_of_locked_cos, warn_of_other_ids,
 };
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::cmu::fan_out::members::warn_of_unlisted;
+use crate::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::cmu::session::no_such_server;
 use crate::cmu::transfer::route::CopyRoute;
 use crate::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
@@ -124,7 +125,7 @@ impl Action for SyncHsm {
 
         confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
-        let remaining_plans = sync.report_and_plan_again(&results);
+        let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }
 
@@ -358,7 +359,7 @@ impl SyncRun<'_, '_> {
 
     /// Reports what was copied, compares the servers again, and returns the plans for what still differs. A destination
     /// that could not be compared gets no plan. After Ctrl-C nothing is compared, so no plans are returned.
-    fn report_and_plan_again(&mut self, results: &[TransferResult]) -> Vec<CopyPlan> {
+    fn report_and_plan_again(&mut self, plans: &[CopyPlan], results: &[TransferResult]) -> Vec<CopyPlan> {
         for result in results {
             let text = describe_result(self.session, result);
             self.session.console.print(&text);
@@ -376,7 +377,10 @@ impl SyncRun<'_, '_> {
         if is_interrupted {
             return Vec::new();
         }
-        self.compare_servers().map(|inventories| self.plans(&inventories)).unwrap_or_default()
+
+        let Ok(inventories) = self.compare_servers() else { return Vec::new() };
+        warn_of_other_ids(self.session, &inventories, plans);
+        self.plans(&inventories)
     }
 
     /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
@@ -422,25 +426,31 @@ impl SyncRun<'_, '_> {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
-        self.warn_of_servers_left_behind();
+        self.warn_of_servers_left_behind(results);
         warn_of_unlisted(self.session, "Not synchronized");
         if all_match { Ok(()) } else { Err(Stop::Different) }
     }
 
-    /// HSMs do not pass users on to the rest of their cluster. So if users were copied to a single destination, this
-    /// names the other servers of the destination's cluster whose users still differ.
-    fn warn_of_servers_left_behind(&mut self) {
+    /// HSMs do not pass users on to the rest of their cluster, and pass keys on only later. So after a copy to a single
+    /// destination, this names the other servers of the destination's cluster.
+    fn warn_of_servers_left_behind(&mut self, results: &[TransferResult]) {
         let [source, destination] = self.scope[..] else { return };
-        if self.covered_users.is_empty() {
-            return;
+        let route = CopyRoute { source, destination };
+        let command_for = |number| match &self.selection {
+            Selection::Everything => format!("syncHSM {number}"),
+            Selection::Users => format!("syncHSM {number} users"),
+            Selection::Keys => format!("syncHSM {number} keys"),
+            Selection::KeysOf(owner) => format!("syncHSM {number} {owner}"),
+        };
+
+        if !self.covered_users.is_empty() {
+            warn_after_sync_hsm(self.session, route, &self.covered_users, command_for);
         }
-        let choice = if self.selection == Selection::Users { " users" } else { "" };
-        let command_for = |number| format!("syncHSM {number}{choice}");
-        warn_after_sync_hsm(
-            self.session,
-            CopyRoute { source, destination },
-            &self.covered_users,
-            command_for,
-        );
+        if let [result] = results
+            && result.copied.keys > 0
+        {
+            let copied = if result.has_replaced_keys { CopiedKeys::SomeReplaced } else { CopiedKeys::AllNew };
+            note_after_copy(self.session, route.destination, copied, command_for);
+        }
     }
 }

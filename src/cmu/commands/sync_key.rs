@@ -2,6 +2,7 @@
 
 use crate::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
+use crate::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::Permission;
@@ -9,7 +10,7 @@ use client::cluster::ServerError;
 use client::copying::Key;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
-use protocol::masked::InsertKey;
+use protocol::masked::{InsertKey, InsertOutcome};
 
 pub(in crate::cmu) static COMMAND: Command = Command {
     name: "syncKey",
@@ -19,6 +20,10 @@ pub(in crate::cmu) static COMMAND: Command = Command {
 Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
 differs, the command prompts before replacing it.
+
+The other HSMs of the destination's cluster get the key only later, by replication. If the key changes before that, it
+can lose a share. To complete the copy now, repeat it for each of those servers, unless that would overwrite a newer
+change, such as a revocation.
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
@@ -41,6 +46,13 @@ impl Action for SyncKey {
         let inserted = copy_and_report(session, route, &*self)?;
         warn_if_key_differs(session, route.source, route.destination, self.handle, &inserted);
         warn_after_key_copy(session, route.source, route.destination, self.handle);
+
+        let copied = match inserted {
+            InsertOutcome::Created(_) => CopiedKeys::AllNew,
+            InsertOutcome::Replaced(_) => CopiedKeys::SomeReplaced,
+            InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => return Ok(()),
+        };
+        note_after_copy(session, route.destination, copied, |number| self.repeat_line(number));
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{SERVER, USER_ID};
-use crate::cmu::compare::warn_if_user_stays_locked;
+use crate::cmu::compare::{warn_if_user_stays_locked, warn_of_other_id};
 use crate::cmu::fan_out::left_behind::warn_after_sync_user;
 use crate::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
@@ -43,6 +43,7 @@ impl Action for SyncUser {
         let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
         let inserted = copy_and_report(session, route, &UserCopy { id, shown_type: Cell::default() })?;
+        warn_of_other_id(session, &self.user, id, (route.destination, *inserted.id()));
         warn_if_user_stays_locked(session, route.source, route.destination, id, &inserted);
         warn_after_sync_user(session, route, id, &inserted);
         Ok(())

@@ -1,7 +1,9 @@
 //! Warns if the destination of `syncKey` or `syncUser` still differs from the source after it has accepted the copy.
-//! For `syncUser` and `syncHSM`, it also says how to keep the second factor of a CO who stays locked.
+//! For `syncUser` and `syncHSM`, it also names a copy's other ID, and says how to keep the second factor of a CO who
+//! stays locked.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use super::recent_users::users_of_both;
 use super::{CopyPlan, Inventories, Name};
@@ -71,6 +73,41 @@ pub(in crate::cmu) fn warn_if_user_stays_locked(
         ));
         if to.is_co_with_second_factor(name) {
             warn_of_second_factor(session, name);
+        }
+    }
+}
+
+/// Names the ID of a user's copy if it is not the original's, because scripts share keys by ID.
+pub(in crate::cmu) fn warn_of_other_id(
+    session: &mut Session<'_>,
+    user: &impl Display,
+    original_id: UserId,
+    (destination, id): (usize, UserId),
+) {
+    if id != original_id {
+        session.console.warn(&format!(
+            "The copy of user {user} has ID {id} on server {destination}, instead of ID {original_id}."
+        ));
+    }
+}
+
+/// Warns if users whom the plans have copied have other IDs on a destination. `inventories` are from after the copies.
+/// A single gap in the source's IDs can shift those of a thousand copies, so only the first user is named.
+pub(in crate::cmu) fn warn_of_other_ids(
+    session: &mut Session<'_>,
+    inventories: &Inventories,
+
+    plans: &[CopyPlan],
+) {
+    for plan in plans {
+        let Some(to) = inventories.of(plan.destination) else { continue };
+        let copies = plan.users.iter().filter_map(|(id, name, _)| Some((name, *id, to.users.get(name)?.id)));
+        let mut renumbered = copies.filter(|(_, original_id, id)| id != original_id);
+        if let Some((name, original_id, id)) = renumbered.next() {
+            warn_of_other_id(session, name, original_id, (plan.destination, id));
+        }
+        if renumbered.next().is_some() {
+            session.console.warn("The IDs of other copied users differ, too; listUsers shows them.");
         }
     }
 }

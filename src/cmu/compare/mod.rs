@@ -1,4 +1,4 @@
-//! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of `syncKey` and `syncUser`.
+//! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of other commands.
 //!
 //! `gather` fetches each server's contents as an [`Inventory`]. `difference` finds how the inventories differ, and
 //! `brief` condenses that for a screen. `plan` lists the copies that would make one server match another, and `preview`
@@ -16,10 +16,13 @@ mod plan;
 mod preview;
 mod ranges;
 mod recent_users;
+mod sharing;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
-pub(super) use copy_result::{warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos};
+pub(super) use copy_result::{
+    warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos, warn_of_other_id, warn_of_other_ids,
+};
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
 pub(super) use inventory::{Inventory, Name};
@@ -28,3 +31,4 @@ pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copi
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{RecentUsers, users_of_each};
+pub(super) use sharing::SharingCheck;

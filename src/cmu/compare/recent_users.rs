@@ -1,9 +1,9 @@
 //! Caches the servers' users for a few seconds.
 //!
 //! After `syncKey` has copied a key, it compares the credentials of the users on both servers, in order to warn of
-//! differences. A script may have many `syncKey` lines in a row, and the cache saves fetching the users for
-//! each line. Any other command clears the cache. So does a directive, which is a line such as `#! server 1 is down`
-//! that instructs a test cluster.
+//! differences. `setAttribute` needs the names of a shared key's users. A script may have many such lines in a row, and
+//! the cache saves fetching the users for each line. Any other command clears the cache. So does a directive, which is
+//! a line such as `#! server 1 is down` that instructs a test cluster.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -63,9 +63,7 @@ pub(in crate::cmu) fn users_of_each(
     let unknown: Vec<usize> =
         servers.iter().copied().filter(|number| !recent.by_server.contains_key(number)).collect();
     if !unknown.is_empty() {
-        let responses = session.without_fault_count(async |cluster| cluster.read(&unknown, PrintUsers).await);
-        for (number, response) in unknown.into_iter().zip(responses.unwrap_or_default()) {
-            let Ok(users) = response else { continue };
+        for (number, users) in session.replies_without_fault_count(&unknown, PrintUsers) {
             let users = Rc::new(Inventory::new(number, users));
             session.recent_users.by_server.insert(number, Fetched { users, requested_at, directives });
         }

@@ -5,7 +5,7 @@
 //! a file, and [`change`] does a dry run and then commits. The requests themselves are sent by [`client::cluster`].
 //!
 //! Afterwards, [`members`] warns of HSMs that the configuration lacks, and [`left_behind`] warns of HSMs that a copy of
-//! users has not reached.
+//! users has not reached. [`replication`] names the HSMs that get a key only later.
 
 pub(super) mod change;
 mod change_wording;
@@ -13,6 +13,7 @@ mod clusters;
 pub(super) mod left_behind;
 pub(super) mod members;
 pub(super) mod read;
+pub(super) mod replication;
 pub(super) mod report;
 pub(super) mod share;
 mod supervision;

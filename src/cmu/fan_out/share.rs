@@ -4,6 +4,7 @@
 //! destination, and ID 4 may be alice on one server and bob on another.
 
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
+use crate::cmu::compare::SharingCheck;
 use crate::cmu::{Session, Stop};
 use crate::sanitize::shown;
 use protocol::key::{KeyHandle, ShareKey, Sharing};
@@ -61,6 +62,11 @@ impl Share {
 }
 
 impl CheckedShare {
+    /// Returns the check of the key's other shares, which reuses the user lists.
+    pub(in crate::cmu) fn sharing_check(&self) -> SharingCheck {
+        SharingCheck::new(self.share.handle, self.lists.clone()).except(self.share.crypto_users().collect())
+    }
+
     /// Returns whether it is unknown whom one of the IDs means on server `number`. That is so if the server's users
     /// have not been read, or if the server had no user with that ID, because it may give the ID to anybody later.
     pub(super) fn is_unchecked_on(&self, number: usize) -> bool {

@@ -14,6 +14,7 @@ use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
 use protocol::key::KeyHandle;
+use protocol::masked::OnConflict;
 use protocol::user::UserId;
 
 pub(super) use progress::TransferProgress;
@@ -24,6 +25,8 @@ pub(super) struct TransferResult {
     /// The number of users and keys that were to be copied.
     planned: usize,
     pub(super) copied: ObjectCounts,
+    /// Whether any copied key has replaced another version of itself.
+    pub(super) has_replaced_keys: bool,
     /// The number of objects that were already there and identical.
     pub(super) equal: usize,
     /// The total size of the masked objects that were sent.
@@ -57,6 +60,10 @@ impl TransferResult {
             destination: plan.destination,
             planned: users.wanted.len().saturating_add(keys.wanted.len()),
             copied: ObjectCounts { users: users.copied.len(), keys: keys.copied.len() },
+            has_replaced_keys: keys
+                .copied
+                .iter()
+                .any(|handle| keys.wanted.get(handle) == Some(&OnConflict::Replace)),
             equal: users.equal.len().saturating_add(keys.equal.len()),
             bytes: users.bytes.saturating_add(keys.bytes),
             failed_users: failed_users

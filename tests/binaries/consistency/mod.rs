@@ -16,3 +16,4 @@ pub(crate) mod replication;
 mod share_outage;
 mod single_fault;
 mod sync_hsm;
+mod unreplicated_shares;

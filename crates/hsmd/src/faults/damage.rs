@@ -34,10 +34,14 @@ pub(crate) fn is_counted(terms: &Terms) -> bool {
 /// Returns whether a `hangs up after N` that is due may close the connection after the response to this request.
 ///
 /// After their prompt, `syncUser` and `syncKey` extract the user or key again, in a request that is not counted.
-/// Sessions that were recorded with earlier releases do not expect the connection to close there, so the fault waits
-/// for a later request.
+/// Likewise, `setAttribute` may first read the key and its users. Sessions that were recorded with earlier releases do
+/// not expect the connection to close there, so the fault waits for a later request.
 pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
-    is_counted(terms) || !matches!(request, Request::ExtractUser(_) | Request::ExtractKey(_))
+    is_counted(terms)
+        || !matches!(
+            request,
+            Request::ExtractUser(_) | Request::ExtractKey(_) | Request::InspectKey(_) | Request::ListUsers(_)
+        )
 }
 
 /// Returns whether the fault closes the connection before the request is executed. If the fault is a stall,

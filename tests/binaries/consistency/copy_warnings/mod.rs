@@ -360,11 +360,14 @@ fn check(cases: &[Case]) {
 }
 
 /// Makes a copy that succeeds, and returns its standard error, without what `syncHSM` shows before its prompt.
+/// The note on replication is left out, too, because `unreplicated_shares` tests it.
 fn warnings(family: &Family, role: Role, command: &str) -> String {
     let log = family.clusters[1].as_documented(&copy(family, role, command).with_code(0).stderr);
     let is_preview =
         |line: &str| ["The servers form", "Plan for", "  "].iter().any(|start| line.starts_with(start));
-    log.lines().filter(|line| !is_preview(line)).collect::<Vec<_>>().join("\n")
+    let is_note =
+        |line: &str| ["Copies to", "Until a key", "Unless that"].iter().any(|start| line.starts_with(start));
+    log.lines().filter(|line| !is_preview(line) && !is_note(line)).collect::<Vec<_>>().join("\n")
 }
 
 fn copy(family: &Family, role: Role, command: &str) -> Exited {
