@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write;
+use std::path::Path;
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
@@ -30,6 +31,11 @@ pub fn is_unsafe(character: char) -> bool {
 #[must_use]
 pub fn shown(value: &str) -> Cow<'_, str> {
     if value.contains(is_unsafe) { value.replace(is_unsafe, "?").into() } else { value.into() }
+}
+
+/// Sanitizes a path for a message, as [`shown`] does.
+pub(crate) fn shown_path(path: &Path) -> String {
+    shown(&path.to_string_lossy()).into_owned()
 }
 
 /// Sanitizes command output. Unlike [`shown`], this keeps line breaks and tabs.

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use super::daemon_control::{UNIT_DIRECTORY, belongs_to_unit, is_unit_set_up, start_command};
+use super::daemon_control::{UNIT_DIRECTORY, is_unit_set_up, start_command};
 use client::Error;
 use client::cluster::{Dial, Owner};
-use hsmd::storage::directory::hsm_directories;
+use hsmd::provisioning::member_list::list_members;
 use protocol::message::{CLIENT_PORT, PORT};
 
 /// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if a reason
@@ -29,7 +29,7 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     let directory = certificate.with_file_name("");
     let directory =
         if directory == Path::new("") { Path::new(".") } else { directory.components().as_path() };
-    if hsm_directories(directory).is_ok() || belongs_to_unit(directory) {
+    if has_hsm_at(directory, dial) {
         return Some(format!("`{}` starts the HSMs, if they are stopped", start_command(directory)));
     }
 
@@ -39,6 +39,14 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         advice.push_str(&format!("; for {UNIT_DIRECTORY}, use systemctl instead"));
     }
     Some(advice)
+}
+
+/// Returns whether one of a directory's HSMs has this address. The CA certificate alone does not prove that, because
+/// the entry for a clone may name the certificate in its source's directory.
+fn has_hsm_at(directory: &Path, dial: &Dial) -> bool {
+    let is_host = |host: &str| host == dial.hostname || (host == "127.0.0.1" && dial.hostname == "localhost");
+    let mut entries = list_members(directory).into_iter().flatten().filter_map(|hsm| hsm.entry);
+    entries.any(|entry| is_host(&entry.hostname) && entry.port == dial.port)
 }
 
 /// Returns the [`start_advice`] if a client could not connect because no HSM has responded. `seeds` are the configured

@@ -62,6 +62,16 @@ impl TypeArguments {
         Some(Self { hsm_type: Some(hsm_type), cluster_mode: mode })
     }
 
+    /// Returns the options that choose this type and mode, each after a space, as in ` --hsm-type hsm1.medium`.
+    pub(crate) fn options(self) -> String {
+        let values = self.to_string();
+        [" --hsm-type ", " --mode "]
+            .into_iter()
+            .zip(values.split_whitespace())
+            .flat_map(|(option, value)| [option, value])
+            .collect()
+    }
+
     /// Returns these arguments if they choose a type, and otherwise the others.
     pub(crate) fn or(self, others: Self) -> Self {
         if self.hsm_type.is_some() { self } else { others }

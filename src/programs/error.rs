@@ -14,6 +14,7 @@ use crate::command::LookupError;
 use crate::common::tilde_hint;
 use crate::configure::{ConfigureError, ReplaceError, describe_config_error};
 use crate::console;
+use crate::sanitize::shown;
 use crate::signing::private_key::PrivateKeyError;
 use crate::signing::request::RequestError;
 use crate::testbed::{DirectiveError, TestbedError};
@@ -65,7 +66,7 @@ pub(super) enum ProgramError {
     Directive(#[from] DirectiveError),
 
     /// A script cannot be read. Its name is masked if it may be a misplaced password.
-    #[error("{name}: {cause}")]
+    #[error("{}: {cause}", shown(.name))]
     Script { name: String, cause: io::Error },
     #[error(transparent)]
     File(#[from] ReadError),

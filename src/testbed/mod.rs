@@ -219,10 +219,15 @@ impl Testbed {
         if type_matches && usize::try_from(nodes) == Ok(dev.dials.len()) {
             return Ok(());
         }
-        let kind = TypeArguments::from(dev.cluster_type());
-        Err(TestbedError::OtherCluster(
-            format!("#! cluster {} {kind}", dev.dials.len()).trim_end().to_owned(),
-        ))
+
+        let running = format!("#! cluster {} {}", dev.dials.len(), TypeArguments::from(dev.cluster_type()));
+        // Only the cluster of `hsmd exec` has a `home`. That command takes the size as `--nodes`.
+        let size_option = if self.home.is_some() { "--nodes" } else { "--dev" };
+        Err(TestbedError::OtherCluster(format!(
+            "{}; remove this directive, or start a new cluster with {size_option} {nodes}{}",
+            running.trim_end(),
+            kind.options()
+        )))
     }
 
     fn create_clone(&self, nodes: u32) -> Result<(), TestbedError> {

@@ -15,6 +15,7 @@ use super::setup_session::SetupSession;
 use super::{Directive, Testbed, TestbedError, directive};
 use crate::console;
 use crate::outcome::{Account, Effect};
+use crate::sanitize::{shown, shown_path};
 use crate::shell::{Tool, redact_for_any_tool};
 use files::ReadError;
 use hsm::{FIRST_PASSWORD, Hsm};
@@ -43,11 +44,11 @@ impl Setup {
     pub fn read(path: &Path) -> Result<Self, TestbedError> {
         // `#! setup` takes a command, too, so one may stand here by mistake.
         let text = console::read_script(path).map_err(|error| ReadError {
-            path: redact_for_any_tool(&path.to_string_lossy()).into(),
+            path: shown(&redact_for_any_tool(&path.to_string_lossy())).into_owned().into(),
             ..error
         })?;
         console::warn_of_spaces(path, (1..).zip(text.lines()));
-        Ok(Self { name: path.display().to_string(), text: text.into() })
+        Ok(Self { name: shown_path(path), text: text.into() })
     }
 
     /// Returns the file that `#! setup-file` names. The path is relative to the script's directory, unless the file

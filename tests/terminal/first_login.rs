@@ -39,7 +39,8 @@ fn a_job_of_a_shell_has_a_plain_banner() {
 #[test]
 fn banner_and_hint_show_the_first_login_if_standard_error_is_no_terminal() {
     let stderr = run(&mut console(&["--dev", "1"]), &format!("{TOO_EARLY}\n")).stderr;
-    assert_eq!(stderr.matches(FIRST_LOGIN).count(), 2, "{stderr}");
+    // A script gets only the hint.
+    assert_eq!(stderr.matches(FIRST_LOGIN).count(), 1, "{stderr}");
     assert!(run(console(&["--dev", "1"]).args(SETUP), "").stderr.contains(LOGIN_AFTER_SETUP));
 
     let home = tempfile::tempdir().unwrap();

@@ -35,7 +35,10 @@ const LAYERS: &[Layer] = &[
     Layer { name: "kmu", uses: "command common console sanitize outcome session signing" },
     Layer { name: "cli", uses: "common console sanitize outcome signing successor waiting" },
     Layer { name: "shell", uses: "cli cmu command common console sanitize kmu outcome session successor" },
-    Layer { name: "testbed", uses: "cli cmu common configure console dev kmu outcome shell signing" },
+    Layer {
+        name: "testbed",
+        uses: "cli cmu common configure console dev kmu outcome sanitize shell signing",
+    },
     Layer { name: "transcript", uses: "cli cmu command console kmu outcome plural sanitize shell testbed" },
     Layer {
         name: "translate",

@@ -171,7 +171,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Warns of the first line below `quit` that `is_start` accepts.
     fn warn_of_session_below(&mut self, is_start: fn(&str) -> bool) {
-        let Some(name) = self.name().map(str::to_owned) else { return };
+        let Some(name) = self.name().map(String::from) else { return };
         // The rest of standard input may be meant for the next program, so a mere warning must not consume it.
         let is_on_stdin = !self.is_in_named_source() || files::is_standard_input(&name);
         let waiting = if is_on_stdin { Waiting::OnlyBuffered } else { Waiting::Never };
@@ -190,7 +190,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     fn note_left_out(&self, line_number: Option<usize>) {
         if let (Some(safeguards), Some(number)) = (self.directives.safeguards(), line_number) {
-            safeguards.left_out.get_or_init(|| format!("{}:{number}", self.name().unwrap_or("stdin")));
+            safeguards.left_out.get_or_init(|| format!("{}:{number}", self.name().unwrap_or("stdin".into())));
         }
     }
 }

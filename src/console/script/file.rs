@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crate::console::report;
+use crate::sanitize::shown_path;
 use files::{ReadError, Text, UnusualSpace, limit, read_text_or_pipe, unreadable};
 
 /// The maximum number of warnings about unusual spaces in one file.
@@ -23,6 +24,6 @@ pub fn read_script(path: &Path) -> Result<Text, ReadError> {
 pub fn warn_of_spaces<'a>(path: &Path, lines: impl Iterator<Item = (usize, &'a str)>) {
     let found = lines.filter_map(|(number, line)| Some((number, UnusualSpace::find(line)?)));
     for (number, space) in found.take(MAX_WARNINGS) {
-        report(&format!("{}:{number}: {space}", path.display()));
+        report(&format!("{}:{number}: {space}", shown_path(path)));
     }
 }

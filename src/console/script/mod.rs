@@ -13,6 +13,7 @@ mod passwords;
 mod progress;
 mod sources;
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::{self, BufReader, IsTerminal, Write};
 use std::rc::Rc;
@@ -23,6 +24,7 @@ use super::line_rules::is_spaced_comment;
 use super::no_echo::NoEcho;
 use super::signals::SignalWatch;
 use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
+use crate::sanitize::shown;
 use directives::{DirectiveLine, Directives};
 use files::{AccessError, UnusualSpace, Utf8Reader};
 use input::Waiting;
@@ -198,11 +200,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.pushed_back.is_some()
     }
 
-    /// Returns the name under which failed lines are reported, or `None` if they are not reported.
-    pub(crate) fn name(&self) -> Option<&str> {
+    /// Returns the sanitized name under which failed lines are reported, or `None` if they are not reported.
+    pub(crate) fn name(&self) -> Option<Cow<'_, str>> {
         match (&self.origin, self.echoed_by) {
-            (Some(Origin::Named(name)), _) => Some(name),
-            (Some(Origin::StandardInput), EchoedBy::Console) => Some("stdin"),
+            (Some(Origin::Named(name)), _) => Some(shown(name)),
+            (Some(Origin::StandardInput), EchoedBy::Console) => Some("stdin".into()),
             // A person who types the commands sees the failure anyway.
             (Some(Origin::StandardInput), EchoedBy::Terminal) | (None, _) => None,
         }

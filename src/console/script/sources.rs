@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::{CarryOver, EchoedBy, Origin, Script, stdin_echo};
 use crate::console::line::RawLine;
 use crate::console::{make_safe_for_expect, report};
+use crate::sanitize::shown_path;
 use files::Utf8Reader;
 
 /// One part of a script.
@@ -155,7 +156,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Prints the text that `warning` returns for the name of the next source, if any.
     fn warn_of(&self, warning: fn(&CarryOver, &str) -> Option<String>) {
-        let name = self.name().unwrap_or("stdin");
+        let name = self.name().unwrap_or("stdin".into());
         // The prompt needs no warning: it shows the selected server, and a file's options end before it.
         if let Some(next) = self.later_sources.front().filter(|next| !next.is_prompt())
             && let Some(text) = warning(&self.carry_over, &next.name)
@@ -189,7 +190,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 self.line_number = 0;
                 // In `-c 'compareHSM 0 repair.txt' -f repair.txt`, the open file has the repairs of an earlier run.
                 if inode_of(&path).is_some_and(|now| Some(now) != inode) {
-                    let name = path.display();
+                    let name = shown_path(&path);
                     self.fail_input(&format!(
                         "{name} was replaced after the start; run it in another session"
                     ));

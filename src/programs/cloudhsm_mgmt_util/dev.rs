@@ -47,7 +47,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
     let clone = clone.unwrap_or_default();
 
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
-    let login = first_steps(testbed, mode);
+    let login = first_steps(testbed, arguments, mode);
     let terminal_tip = match mode {
         // If the input or the output is a pipe or a file, as with `| tee log`, `--terminal full` has no effect.
         _ if !console::is_at_terminal() => "",
@@ -65,10 +65,12 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
 /// A program such as expect may wait for the word "password", and would take the banner for a prompt. If standard error
 /// is a terminal and no shell with job control has started this process, such a program may have created the terminal.
 /// The word is then avoided, unless the terminal mode is `full`.
-fn first_steps(testbed: &Testbed, mode: Option<TerminalMode>) -> String {
+fn first_steps(testbed: &Testbed, arguments: &Arguments, mode: Option<TerminalMode>) -> String {
     let (steps, for_scripts) = match testbed.default_login() {
         Some(line) => (format!("Log in with: {line}\n"), LOGIN_FOR_SCRIPTS),
         None if testbed.is_activated() => return String::new(),
+        // A script may activate the cluster with its `#! setup`, and the advised login would then fail.
+        None if !arguments.is_typed() => return String::new(),
         None => (ACTIVATION.to_owned(), ACTIVATION_FOR_SCRIPTS),
     };
     let may_say_password =

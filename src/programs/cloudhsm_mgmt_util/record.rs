@@ -17,6 +17,7 @@ use super::hsms::{HsmArguments, Hsms};
 use super::text_file::TextFile;
 use crate::console;
 use crate::programs::error::ProgramError;
+use crate::sanitize::shown_path;
 use crate::shell::{Tool, code};
 use crate::testbed::{Directive, SessionOptions, Testbed};
 use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText, StopRule};
@@ -72,7 +73,7 @@ impl RecordArguments {
             Some(_) | None => Path::new("/dev/stdin"),
         };
         if path.is_dir() {
-            return Err(ProgramError::DirectoryToRecord(case::name_of(path)));
+            return Err(ProgramError::DirectoryToRecord(shown_path(path)));
         }
         let file = TextFile::read(path)?;
         let name = file.name.clone();

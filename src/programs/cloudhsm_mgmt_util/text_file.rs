@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use files::{AccessError, Text, limit};
 
-use super::check::case::name_of;
 use crate::console;
 use crate::programs::error::ProgramError;
+use crate::sanitize::shown_path;
 use crate::transcript::markdown::Page;
 use crate::transcript::{Finding, FindingKind, Kind, Runbook, SavedText};
 
@@ -57,7 +57,7 @@ impl TextFile {
     }
 
     fn of(path: &Path, saved: SavedText, original: Text, runbook: Option<Runbook>) -> Self {
-        let name = name_of(path);
+        let name = shown_path(path);
         console::warn_of_spaces(Path::new(&name), saved.input_lines());
         Self { path: path.to_owned(), name, saved, runbook, original }
     }
@@ -105,7 +105,7 @@ impl TextFile {
 
 /// Returns whether a path names a regular file, which can be read again. Standard input does not count.
 pub(super) fn is_regular(path: &Path) -> bool {
-    path.is_file() && !files::is_standard_input(&name_of(path))
+    path.is_file() && !files::is_standard_input(&shown_path(path))
 }
 
 pub(super) fn is_markdown(path: &Path) -> bool {

@@ -13,6 +13,7 @@ use hsmd::storage::directory::is_cluster_directory;
 use super::error::HsmdError;
 use super::members::for_each_member;
 use super::{ignore_signals, print};
+use crate::console::write_stdout;
 
 #[derive(Subcommand)]
 pub(super) enum Command {
@@ -45,7 +46,7 @@ pub(super) fn print_log(dir: &Path, json: bool) -> Result<(), HsmdError> {
 
     let write = if json { line::write } else { ToString::to_string };
     let log = Log::open(dir)?;
-    log.read(|record| print(&format!("{}\n", write(record))))?;
+    log.read(|record| print_record(&write(record)))?;
     Ok(())
 }
 
@@ -60,9 +61,14 @@ fn print_member_log(member: &ListedMember, json: bool) -> Result<(), HsmdError> 
             Some(sender) => format!("{record}HSM : {hsm}\nSender : {}\n", sender.escape_default()),
             None => format!("{record}HSM : {hsm}\n"),
         };
-        print(&format!("{text}\n"))
+        print_record(&text)
     })?;
     Ok(())
+}
+
+/// Prints a record as it is. Sanitizing it could change a value that its hash covers.
+fn print_record(text: &str) -> Result<(), HsmdError> {
+    Ok(write_stdout(format!("{text}\n").as_bytes())?)
 }
 
 pub(super) fn run(command: Command) -> Result<(), HsmdError> {

@@ -9,9 +9,9 @@ use hsmd::storage::directory::is_cluster_directory;
 
 use super::error::HsmdError;
 use super::members::for_each_member;
+use super::output::report;
 use super::print;
 use super::taken_address::warn_if_stopped_but_taken;
-use crate::console::report;
 use crate::plural::counted;
 
 /// The backup of one member of a cluster, in memory.

@@ -17,7 +17,7 @@ use hsmd::provisioning::roster::{self, NewMember};
 use hsmd::storage::settings::HashCost;
 
 use super::error::HsmdError;
-use crate::console::report;
+use super::output::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};

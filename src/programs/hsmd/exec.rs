@@ -11,8 +11,8 @@ use std::{env, fs, io};
 use rustix::io::Errno;
 
 use super::error::HsmdError;
+use super::output::report;
 use crate::common::ACTIVATED_BY_SETUP;
-use crate::console::report;
 use crate::dev::TypeArguments;
 use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
 

@@ -14,6 +14,7 @@ use tracing_subscriber::{Layer, fmt, registry};
 
 use super::LOG_TARGET;
 use super::error::HsmdError;
+use super::output::sanitized;
 use crate::console::{self, Stream};
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -50,7 +51,9 @@ pub(super) fn report(error: &HsmdError, format: LogFormat, mut stream: Stream) {
     match (error, format) {
         (HsmdError::Several(errors), _) => errors.iter().for_each(|error| report(error, format, stream)),
         // The message is written in one piece, because other threads may report at the same time.
-        (_, LogFormat::Text) => drop(stream.write_all(format!("hsmd: {error}\n").as_bytes())),
+        (_, LogFormat::Text) => {
+            drop(stream.write_all(format!("hsmd: {}\n", sanitized(&error.to_string())).as_bytes()))
+        }
         (_, LogFormat::Json) => report_as_json(error, stream),
     }
 }

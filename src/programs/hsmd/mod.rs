@@ -13,6 +13,7 @@ mod fault;
 mod log;
 mod members;
 mod next;
+mod output;
 mod path_argument;
 mod rejections;
 mod restore;
@@ -380,7 +381,7 @@ fn zeroize(dir: &Path) -> Result<(), HsmdError> {
     target.zeroize()?;
 
     for copy in copies_in(dir) {
-        console::report(&format!(
+        output::report(&format!(
             "hsmd: warning: {} was not erased, and may still have the HSM's users or keys; delete it unless you \
              need it",
             copy.display()
@@ -401,10 +402,10 @@ fn copies_in(dir: &Path) -> BTreeSet<PathBuf> {
 /// Prints a warning, if there is one.
 fn warn_of(warning: Option<impl Display>) {
     if let Some(warning) = warning {
-        console::report(&format!("hsmd: warning: {warning}"));
+        output::report(&format!("hsmd: warning: {warning}"));
     }
 }
 
 fn print(text: &str) -> Result<(), HsmdError> {
-    Ok(console::write_stdout(text.as_bytes())?)
+    Ok(console::write_stdout(output::sanitized(text).as_bytes())?)
 }

@@ -11,7 +11,6 @@ use protocol::device::Member;
 use super::error::HsmdError;
 use super::print;
 use crate::dev::temporary_sockets;
-use crate::sanitize::printed;
 
 pub(super) const LIMITS: &str = "\
 The exit code is 0 if all HSMs run, and otherwise 1.
@@ -42,7 +41,7 @@ pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
         errors.extend(hsm.settings.err().map(HsmdError::from));
     }
 
-    print(&printed(&table(&rows)))?;
+    print(&table(&rows))?;
     if !stopped.is_empty() {
         errors.push(HsmdError::NotRunning(stopped));
     }

@@ -12,9 +12,9 @@ use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
 use tokio::net::TcpSocket;
 
+use super::output::report;
 use super::running::is_locked;
 use crate::common::RESCUE_FIRST;
-use crate::console::report;
 
 /// The advice for an address that stays taken.
 pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";

@@ -13,6 +13,7 @@ use crate::configure::{describe_config_error, exec_advice};
 use crate::kmu::SingleError;
 use crate::programs::error::ProgramError;
 use crate::programs::usage::DROP_CONFIG_OPTION;
+use crate::sanitize::shown;
 use crate::shell::{Prompt, for_command_line};
 use crate::testbed::TestbedError;
 use crate::testbed::startup_failure::of_discovery;
@@ -27,7 +28,7 @@ pub(super) enum KeyToolError {
     UnknownArguments { masked: String, rest: Vec<String> },
     #[error("scriptfile: it takes one file")]
     NotOneScript,
-    #[error("{name}: {}", os_error_text(.cause))]
+    #[error("{}: {}", shown(.name), os_error_text(.cause))]
     Script { name: String, cause: io::Error },
     #[error("{}{}{}", describe_config_error(.cause), exec_hint(.cause), usage_hint(&[.path.display().to_string()]))]
     Config { path: PathBuf, cause: ConfigError },

@@ -6,6 +6,8 @@ use testutils::cluster::{Cluster, unused_net};
 use testutils::environment::clean_command;
 use testutils::process::{console, hsmd, kmu, run, utf8};
 
+use super::followed_hints::between;
+
 #[test]
 fn an_uninitialized_cluster_suggests_its_initialization() {
     let home = tempfile::tempdir().unwrap();
@@ -139,4 +141,42 @@ fn a_session_with_a_retired_hint_passes() {
     check(&saved.replace(hint, &hint.repeat(2))).with_code(1);
     check(&saved.replace("a removal", "a copy")).with_code(1);
     check(&saved.replace(hint, &format!("{hint}compareHSM failed on server 1\n"))).with_code(1);
+}
+
+#[test]
+fn a_script_is_not_greeted_with_a_login_that_its_setup_ends() {
+    let script = "#! setup createUser CU alice password1\nlistUsers";
+    for options in [&[][..], &["-f", "-"], &["-c", script]] {
+        let log = run(console(&["--dev", "1"]).args(options), &format!("{script}\n")).with_code(0).stderr;
+        assert!(log.contains("Development cluster") && !log.contains("PRECO"), "{log}");
+    }
+}
+
+#[test]
+fn a_directive_for_another_cluster_names_the_options_that_start_it() {
+    for cluster in ["2", "1 hsm1.medium", "2 hsm2m.medium NON_FIPS"] {
+        let script = format!("#! cluster {cluster}\nlistUsers\n");
+        let log = run(&mut console(&["--dev", "1"]), &script).with_code(2).stderr;
+        let options = between(&log, "start a new cluster with ", "\n");
+        run(console(&[]).args(options.split(' ')), &script).with_code(0);
+    }
+}
+
+#[test]
+fn a_directory_is_named_only_if_it_has_the_stopped_hsm() {
+    let mut east = Cluster::running(1);
+    let west = east.cloned(1);
+    let original = east.servers().remove(0);
+    let mut clone = original.clone();
+    clone["hostname"] = west.servers()[0]["hostname"].clone();
+    east.write_servers(&[original, clone]);
+    let start_east = format!("`hsmd start {}`", utf8(&east.path("")));
+
+    let log = east.play("").with_code(3).stderr;
+    assert!(log.contains("`hsmd start DIR`") && !log.contains(&start_east), "{log}");
+
+    east.stop(0);
+    let _west = west.run();
+    let log = east.play("").with_code(3).stderr;
+    assert!(log.contains(&start_east), "{log}");
 }

@@ -6,3 +6,4 @@ mod output_files;
 mod recovery_example;
 mod stores_and_inputs;
 pub(crate) mod text_encodings;
+mod unsafe_names;

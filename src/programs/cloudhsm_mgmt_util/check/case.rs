@@ -7,7 +7,7 @@ use super::first_play::FirstPlay;
 use super::verdict::Verdict;
 use crate::plural::counted;
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
-use crate::sanitize::shown;
+use crate::sanitize::shown_path;
 use crate::shell::code;
 use crate::transcript::{Finding, FindingKind, Severity};
 
@@ -40,7 +40,7 @@ const WORDS: [(Verdict, &str); 8] = [
 impl Case {
     pub(super) fn new(path: &Path, verdict: Verdict) -> Self {
         Self {
-            name: name_of(path),
+            name: shown_path(path),
             verdict,
             time: Duration::ZERO,
             findings: Vec::new(),
@@ -113,11 +113,6 @@ impl Case {
     fn word(&self) -> &'static str {
         WORDS.into_iter().find(|(verdict, _)| *verdict == self.verdict).map_or("", |(_, word)| word)
     }
-}
-
-/// Returns a file's name as reports show it, without characters that could control a terminal.
-pub(crate) fn name_of(path: &Path) -> String {
-    shown(&path.to_string_lossy()).into_owned()
 }
 
 /// Returns each finding on a line of its own.

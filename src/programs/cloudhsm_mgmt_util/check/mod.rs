@@ -33,6 +33,7 @@ use super::text_file::TextFile;
 use crate::console;
 use crate::programs::error::ProgramError;
 use crate::sanitize::printed;
+use crate::sanitize::shown_path;
 use crate::transcript::{Finding, FindingKind, Playback};
 use case::Case;
 use first_play::FirstPlay;
@@ -267,7 +268,7 @@ impl CheckArguments {
             // delete a key that the first one was to export.
             let script = (self.hsms.is_configured() && junit::is_script(report)).then_some("a script");
             if let Some(what) = junit::would_destroy(report, inputs).or(script) {
-                return Err(ProgramError::ReportWouldReplace { name: case::name_of(report), what });
+                return Err(ProgramError::ReportWouldReplace { name: shown_path(report), what });
             }
         }
         Ok(())
@@ -369,7 +370,7 @@ impl CheckArguments {
         let line = if self.strict { unsafe_step } else { played.unplayed.first()?.number };
 
         let found = later.iter().find(|found| found.may_delete(&self.values, hsms.kind()))?;
-        Some(FindingKind::DeletionInLaterFile(case::name_of(&found.path)).at(line))
+        Some(FindingKind::DeletionInLaterFile(shown_path(&found.path)).at(line))
     }
 
     /// Works out the verdict on a file that was played, and stores it in `checked` with the diff and any update.

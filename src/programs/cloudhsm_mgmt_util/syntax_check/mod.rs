@@ -16,6 +16,7 @@ use crate::command::CompletionData;
 use crate::console::{self, Language, Lines};
 use crate::plural::counted;
 use crate::programs::error::ProgramError;
+use crate::sanitize::shown;
 use crate::shell::{Tool, code};
 
 const CONFIG_SUFFIXES: [&str; 3] = [".cfg", ".conf", ".json"];
@@ -119,6 +120,7 @@ fn report_unread(
     for (path, cause) in existing.iter().chain(missing.first()) {
         let name = path.display().to_string();
         let name = if path.exists() { name } else { arguments.masked(&name) };
+        let name = shown(&name);
         if may_be_config(path) {
             console::report(&format!(
                 "{PROGRAM}: warning: {name}: {cause}; if it is a script, it was not checked"
