@@ -233,8 +233,16 @@ fn go_uses_the_keys_through_crypto11() {
     needs!("go");
     let fixture = Fixture::new();
     let source = format!("{}/tests/applications/crypto11.go", env!("CARGO_MANIFEST_DIR"));
+    let mut build = fixture.command("go", &["build", "-o", "crypto11", "-ldflags=-s -w"]);
+    // Since version 1.20, Go comes without a compiled standard library, so an empty cache makes it compile that library.
+    // That is cheaper without optimisation and debug information. But these flags would keep Go from using a library
+    // that is compiled already.
+    if fixture.call("go", &["list", "-f", "{{.Stale}}", "crypto/tls"]).stdout == "true\n" {
+        build.args(["-gcflags=all=-N -l -dwarf=false", "-tags=netgo"]).env("CGO_CFLAGS", "-O0");
+    }
+    // The compiler's processes are short-lived, and need little garbage collection.
+    build.arg(source).env("GOGC", "800");
     // Debian installs Go packages in the GOPATH layout that predates modules.
-    let mut build = fixture.command("go", &["build", "-o", "crypto11", &source]);
     run(build.env("GO111MODULE", "off").env("GOPATH", "/usr/share/gocode"), "").with_code(0);
     let printed = fixture.call(utf8(&fixture.path("crypto11")), &[utf8(&fixture.module), PIN]).stdout;
     assert_eq!(printed, "ECDSA true\nPSS true\nOAEP a secret\nCBC a secret\n");
