@@ -230,6 +230,25 @@ impl Session {
         self.emulate().screen().contents()
     }
 
+    /// Returns the screen down to the cursor's row. Its only escape sequences are those that begin and end dim text,
+    /// which is the only style that the programs use.
+    pub fn styled_screen(&self) -> String {
+        let emulator = self.emulate();
+        let screen = emulator.screen();
+        let styled_row = |row| {
+            let cells: Vec<_> = (0..COLUMNS.get()).filter_map(|column| screen.cell(row, column)).collect();
+            let mut styled = String::new();
+            for run in cells.chunk_by(|left, right| left.dim() == right.dim()) {
+                let text: String =
+                    run.iter().map(|cell| if cell.has_contents() { cell.contents() } else { " " }).collect();
+                styled += &if run[0].dim() { format!("\x1b[2m{text}\x1b[0m") } else { text };
+            }
+            styled.trim_end().to_owned()
+        };
+        let (last_row, _) = screen.cursor_position();
+        (0..=last_row).map(styled_row).collect::<Vec<_>>().join("\n")
+    }
+
     /// Returns what a person gets who selects the whole session, also the rows that have scrolled away.
     pub fn selection(&self) -> String {
         let mut emulator = vt100::Parser::new(ROWS.saturating_mul(ROWS), COLUMNS, 0);
