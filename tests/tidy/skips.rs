@@ -22,12 +22,15 @@ fn ci_skips_a_test_only_for_a_privilege() {
     let prepare =
         r#"ln -s "$(command -v sh)" "$(command -v mount)" .; echo 'exit 1' >unshare; chmod +x unshare"#;
     run(clean_command("sh").args(["-ec", prepare]).current_dir(&programs), "").with_code(0);
-    let needing = |tool: &str| {
+    let with_ci = |tool: &str, ci: &str| {
         let mut test = clean_command(env::current_exe().unwrap());
         test.arg("ci_skips_a_test_only_for_a_privilege").env_remove("SKIPPED_TESTS");
-        run(test.env(NEEDED, tool).env("CI", "true").env("PATH", programs.path()), "")
+        run(test.env(NEEDED, tool).env("CI", ci).env("PATH", programs.path()), "")
     };
+    let needing = |tool: &str| with_ci(tool, "true");
 
+    // `cargo smoke` cannot remove the variable, and so makes it empty.
+    assert!(with_ci("jq", "").with_code(0).stderr.starts_with("skipped "));
     assert!(needing("unshare").with_code(0).stderr.starts_with("skipped "));
     assert!(needing("jq").with_code(101).stdout.contains("jq of tests/tools.txt"));
     fs::remove_file(programs.path().join("mount")).unwrap();

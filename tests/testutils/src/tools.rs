@@ -36,7 +36,10 @@ pub fn is_installed(tool: &str) -> bool {
 
 /// Reports the calling test as skipped. In CI, fails it.
 pub fn skip(reason: &str) {
-    assert!(env::var_os("CI").is_none(), "CI skips a test only for a privilege, but {reason}");
+    assert!(
+        env::var_os("CI").is_none_or(|value| value.is_empty()),
+        "CI skips a test only for a privilege, but {reason}"
+    );
     report_skipped(reason);
 }
 
