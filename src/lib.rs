@@ -4,19 +4,8 @@
 //! (the management console, or [`cmu`]) and `key_mgmt_util` ([`kmu`]). The third is Client SDK 5's `cloudhsm-cli`. The
 //! module [`console`] is not the management console, but the input and output of all three tools.
 //!
-//! # One command, from its line to the HSMs and back
-//!
-//! 0. The **program** reads its configuration, opens the [`console`], and has a [`testbed::Testbed`] connect the
-//!    session. Despite its name, the testbed also connects to real clusters.
-//! 1. The **command loop**, `run_commands` in [`shell`], prints the prompt and reads `createUser CU alice …`.
-//! 2. The **dispatcher**, [`shell::Shell::run_line`], finds the name in [`cmu::COMMANDS`], parses the arguments by that
-//!    command's declaration, and runs its action, which asks for confirmation and builds a
-//!    [`protocol::user::CreateUser`].
-//! 3. The **fan-out** sends that operation to all servers at once: [`cluster::Cluster::prepare`] as a dry run and, if all
-//!    agree, [`cluster::Cluster::commit`]. After a failure, the fan-out has the console ask `Retry/Ignore/Abort?`.
-//! 4. On each server, [`hsm::Hsm::decide`] turns the request into events, which [`hsmd`] stores before it responds.
-//! 5. The action prints a line for each server. Its [`outcome::Outcome`] tells the loop whether to go on, and determines
-//!    the exit code.
+//! The [tour in `CONTRIBUTING.md`](../CONTRIBUTING.md#one-command-from-its-line-to-the-hsms-and-back) follows one command
+//! from its line to the HSMs and back.
 //!
 //! # Stability
 //!

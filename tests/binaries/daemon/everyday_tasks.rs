@@ -1,4 +1,4 @@
-//! The README's table of tasks for a lasting cluster works row by row, and so does the recipe in the help.
+//! The manual's table of tasks for a lasting cluster works row by row, and so does the recipe in the help.
 
 use std::fs;
 
@@ -12,8 +12,8 @@ use crate::hints::followed_hints::between;
 #[test]
 fn the_commands_of_the_table_work_in_their_order() {
     needs!("ip", "unshare");
-    let readme = fs::read_to_string("README.md").unwrap();
-    let table = between(&readme, "| Task | Commands |", "\n\n");
+    let manual = fs::read_to_string("docs/hsms/hsmd.md").unwrap();
+    let table = between(&manual, "| Task | Commands |", "\n\n");
     let commands = table.split('`').skip(1).step_by(2).filter_map(|span| match span.split(' ').next()? {
         "hsmd" | "mv" => Some(format!("{span}\n")),
         "cloudhsm_mgmt_util" => Some(format!("{span} -c 'loginHSM CO admin password1' -c compareHSM\n")),
@@ -21,7 +21,8 @@ fn the_commands_of_the_table_work_in_their_order() {
         "loginHSM" => Some(format!("{span}\nalicepw1\ngenSymKey -t 31 -s 32 -l a\nEND\n")),
         _ => None,
     });
-    // The table needs the users that the README's session above it creates.
+    // The table needs the users that the README's session creates.
+    let readme = fs::read_to_string("README.md").unwrap();
     let session = between(&readme, "```console cluster\n", "```");
     let typed: Vec<_> = session.lines().filter_map(|line| line.strip_prefix("aws-cloudhsm>")).collect();
     let typed = typed.join("\n");
