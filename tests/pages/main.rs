@@ -37,6 +37,7 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("cargo build", "cargo has built the programs under test"),
     ("export PATH=\"$PWD/target/debug:$PATH\"", "the programs under test are in the path already"),
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
+    ("cargo smoke", "runs other tests; .ci/bare runs it"),
     ("tests/run", "runs this test"),
     (".ci/run", "runs this test"),
     (".ci/run quick", "runs this test"),
@@ -66,7 +67,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.14.1",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.14.2",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
@@ -80,7 +81,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "    localhost/cloudhsm-mgmt-util:1.14.1 service --dir /var/lib/hsmd/account \\",
+        "    localhost/cloudhsm-mgmt-util:1.14.2 service --dir /var/lib/hsmd/account \\",
         "packaging/try-image does this with podman",
     ),
     (
