@@ -44,7 +44,6 @@ pub use command::{Action, Command};
 pub use commands::COMMANDS;
 pub use commands::enable_e2e::{limited_lines, trusted_lines};
 pub use commands::help::{help, page, permission_lines, successor_line};
-pub(crate) use commands::server::SERVER_MODE_NOTICE;
 pub use prompt::is_answer;
 pub(crate) use selection::{AfterFailedSelection, SelectionCommand};
 pub use session::{Caution, OnRefusal, Session};

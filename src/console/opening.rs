@@ -65,9 +65,9 @@ pub fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-/// Returns whether a console's lines are typed, or are those of a person whom `check` imitates. Unlike
+/// Returns whether a console's lines come from a terminal, or from a copied screen that `check` replays. Unlike
 /// [`Console::has_person`], this also holds before a person has been detected, and with redirected output.
-pub(crate) fn is_typed_at(console: &dyn Console) -> bool {
+pub(crate) fn has_terminal_input(console: &dyn Console) -> bool {
     console.has_person() || (console.reads_standard_input() && io::stdin().is_terminal())
 }
 

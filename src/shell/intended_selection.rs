@@ -1,17 +1,48 @@
 //! Recognizes the lines of the management console that are meant to select a server, or to leave server mode, even if
 //! they are no valid commands. If such a line fails, `cmu::selection` holds back the changes that follow it.
 
-use crate::cmu::{COMMANDS, SERVER_MODE_NOTICE, SelectionCommand};
+use crate::cmu::{COMMANDS, SelectionCommand};
 use crate::command::{LookupError, split};
 
 const SERVER: &str = SelectionCommand::Server.name();
 const EXIT: &str = SelectionCommand::Exit.name();
 
+/// The beginnings of output that a pasted session has, and that resembles a `server` command. `server` prints the first
+/// line, whose first word looks like a typo. `syncHSM` prints the second, which ends in `server N`.
+const SIMILAR_OUTPUT: [&str; 2] = ["Server is in ", "Compared: server "];
+
+/// A line that was pasted, and copied again, has several prompts. The limit keeps a long line from being slow.
+const MAX_PROMPTS: usize = 3;
+
 /// Returns the command that the line is, or that its author has probably meant.
 pub(super) fn intended_selection(line: &str) -> Option<SelectionCommand> {
-    let line = without_prompt(line).trim();
-    // A pasted session has this output below each `server` command. Its first word resembles a typo.
-    if line.starts_with(SERVER_MODE_NOTICE) {
+    let readings = readings(line);
+    // Once a command's name appears, the rest is its arguments, even if a password among them has a `>`.
+    let begins_with_command = |text: &str| split(text).is_some_and(|(word, _)| COMMANDS.get(word).is_some());
+    match readings.iter().find(|text| begins_with_command(text)) {
+        Some(text) => selection_in(text),
+        // The whole line comes last: `server0> exti` means `exit`, but `server> 1` means `server`.
+        None => readings.into_iter().rev().find_map(selection_in),
+    }
+}
+
+/// Returns the whole line, and then the text behind each possible prompt, such as `server0>`, `$` or `host:~#`.
+fn readings(line: &str) -> Vec<&str> {
+    let mut readings = vec![line.trim()];
+    // After a space, `#` begins a comment.
+    let (mut rest, _) = line.split_once(" #").unwrap_or((line, ""));
+    while readings.len() <= MAX_PROMPTS
+        && let Some((_, behind)) = rest.split_once(['>', '$', '#'])
+    {
+        readings.push(behind.trim());
+        rest = behind;
+    }
+    readings
+}
+
+/// Like [`intended_selection`], for a line without a prompt.
+fn selection_in(line: &str) -> Option<SelectionCommand> {
+    if SIMILAR_OUTPUT.iter().any(|output| line.starts_with(output)) {
         return None;
     }
 
@@ -30,20 +61,6 @@ pub(super) fn intended_selection(line: &str) -> Option<SelectionCommand> {
         }
     };
     if is_server { Some(SelectionCommand::Server) } else { is_exit.then_some(SelectionCommand::Exit) }
-}
-
-/// Returns the text behind a pasted prompt, such as `server0>` or a shell's `$ `. A prompt alone, such as `server1>`, is
-/// kept, because it may be an attempt to select that server.
-fn without_prompt(line: &str) -> &str {
-    // In a line that begins with a command, these characters belong to an argument, such as a password.
-    if split(line).is_some_and(|(word, _)| COMMANDS.get(word).is_some()) {
-        return line;
-    }
-    let one_word_prompt = line.split_once('>').filter(|(prompt, _)| !prompt.trim().contains(' '));
-    match one_word_prompt.or_else(|| line.split_once("$ ")) {
-        Some((_, typed)) if !typed.trim().is_empty() => typed,
-        Some(_) | None => line,
-    }
 }
 
 /// Recognizes a line such as ``2. Run `server 1` ``, but no output such as `Users on server 1(hsm):`.

@@ -18,9 +18,6 @@ A change in server mode makes the HSMs differ, so use it only for repairs.",
     build: |args| Ok(Box::new(EnterServerMode { number: args.number(&SERVER)? })),
 };
 
-/// The beginning of the line that a successful command prints.
-pub(crate) const SERVER_MODE_NOTICE: &str = "Server is in";
-
 struct EnterServerMode {
     number: usize,
 }
@@ -45,7 +42,7 @@ impl Action for EnterServerMode {
             Some(server) if server.is_trusted() => "E2",
             Some(_) | None => "Unencrypted",
         };
-        session.console.print(&format!("{SERVER_MODE_NOTICE} '{mode}' mode...\n"));
+        session.console.print(&format!("Server is in '{mode}' mode...\n"));
         Ok(())
     }
 

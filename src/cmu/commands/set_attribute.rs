@@ -11,7 +11,7 @@ use crate::cmu::fan_out::left_behind::{LOOK_UP_TIMEOUT, dials_of};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::length_advice;
-use crate::console::is_typed_at;
+use crate::console::has_terminal_input;
 use client::cluster::authenticated_users_uncounted;
 use protocol::attribute::{self, Attribute, Value};
 
@@ -50,7 +50,7 @@ impl Action for SetAttribute {
         let Self { operation } = *self;
         // Whoever types at a terminal needs the warning before the confirmation. That takes a look-up on new connections
         // first. A script saves that time, and gets the warning after the change.
-        let lists = if is_typed_at(session.console) && SharingCheck::applies_to(session) {
+        let lists = if has_terminal_input(session.console) && SharingCheck::applies_to(session) {
             look_up_users(session)
         } else {
             UserLists::default()

@@ -13,7 +13,7 @@ use crate::cmu::arguments::{SERVER, USER_ID};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::compare::{
     CopyPlan, Inventories, Labels, Name, Selection, fetch_inventories, format_preview, plan_copies,
-    warn_before_plan, warn_of_locked_cos, warn_of_other_ids,
+    warn_before_plan, warn_of_locked_cos, warn_of_renumbered_users,
 };
 use crate::cmu::failure::{default_context, failure_lines};
 use crate::cmu::fan_out::left_behind::warn_after_sync_hsm;
@@ -379,7 +379,7 @@ impl SyncRun<'_, '_> {
         }
 
         let Ok(inventories) = self.compare_servers() else { return Vec::new() };
-        warn_of_other_ids(self.session, &inventories, plans);
+        warn_of_renumbered_users(self.session, &inventories, plans);
         self.plans(&inventories)
     }
 

@@ -93,10 +93,9 @@ pub(in crate::cmu) fn warn_of_other_id(
 
 /// Warns if users whom the plans have copied have other IDs on a destination. `inventories` are from after the copies.
 /// A single gap in the source's IDs can shift those of a thousand copies, so only the first user is named.
-pub(in crate::cmu) fn warn_of_other_ids(
+pub(in crate::cmu) fn warn_of_renumbered_users(
     session: &mut Session<'_>,
     inventories: &Inventories,
-
     plans: &[CopyPlan],
 ) {
     for plan in plans {

@@ -21,7 +21,8 @@ mod sharing;
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
 pub(super) use copy_result::{
-    warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos, warn_of_other_id, warn_of_other_ids,
+    warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos, warn_of_other_id,
+    warn_of_renumbered_users,
 };
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};

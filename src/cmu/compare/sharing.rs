@@ -19,7 +19,7 @@ pub(in crate::cmu) struct SharingCheck {
     handle: KeyHandle,
     /// The users whose share the command itself grants or withdraws on all servers. They are not compared.
     changed_users: Vec<UserRef>,
-    /// The users of the servers that have responded just before the check.
+    /// The user lists that the command has just read. They also show which servers are responding.
     lists: UserLists,
     /// The users with whom the key is shared, for each server that has responded so far.
     shared_with: BTreeMap<usize, BTreeSet<Name>>,
@@ -125,7 +125,7 @@ impl SharingCheck {
             "Key {handle} is shared with {user} on {}, but not on {} of the same cluster. If that cluster replicates \
              keys, replication can withdraw the share after this change.\n\
              The difference may instead be a revocation that has not spread; then do not share the key again.\n\
-             If {user} is meant to have the key, its owner can keep the share: {}",
+             If {user} is meant to have the key, its owner should repeat the share: {}",
             format_servers(&with_share),
             format_servers(&without_share),
             on_each(session, servers, &[format!("shareKey {handle} {} 1", user.argument())])

@@ -13,7 +13,7 @@ use crate::cmu::compare::format_servers;
 use client::cluster::{Peers, peers};
 
 /// The condition of the advice to copy to further servers, whose own versions of the keys a copy would overwrite.
-const UNLESS_NEWER: &str = "Unless that would overwrite a newer change, such as a revocation";
+const UNLESS_NEWER: &str = "unless that would overwrite a newer change, such as a revocation";
 
 /// The clusters in which a session has copied or shared keys on a single server.
 #[derive(Default)]
@@ -56,12 +56,13 @@ pub(in crate::cmu) fn note_after_copy(
     if !others.is_empty() {
         let commands: Vec<String> = others.into_iter().map(command_for).collect();
         lines.push(format!(
-            "{UNLESS_NEWER}, you can complete each copy now, as in: {}",
+            "You can complete each copy now, {UNLESS_NEWER}. For this copy: {}",
             commands.join(", then ")
         ));
     }
     if !unlisted.is_empty() {
-        lines.push(format!("{UNLESS_NEWER}, you can copy to {unlisted} now. For a server number, start the console with --all-members."));
+        lines.push(format!("You can copy to {unlisted} now, {UNLESS_NEWER}. To give every HSM a server number, start the console \
+             with --all-members."));
     }
     session.console.warn(&lines.join("\n"));
 }
@@ -136,13 +137,13 @@ impl Fact {
     fn text(self, changed: usize, rest: &str) -> String {
         match self {
             Self::KeysArriveLater => format!(
-                "Copies to server {changed} reach {rest} of the same cluster only later, and only if that cluster \
-                 replicates keys. Until then, compareHSM can report differences."
+                "The keys that you copy to server {changed} reach {rest} of the same cluster only later, and only if that \
+                 cluster replicates keys. Until then, compareHSM can report differences."
             ),
             Self::ChangeCanWithdrawShare => format!(
-                "Until a key has replicated from server {changed} to {rest}, another change of it can withdraw a share, \
-                 unless that change makes the HSMs equal. Deleting one of its users also changes a key. In global mode, \
-                 compareHSM shows whether the HSMs differ."
+                "Until a key has replicated from server {changed} to {rest}, a different change of that key can withdraw a \
+                 share. So can deleting a user with whom the key is shared. In global mode, compareHSM shows whether the \
+                 HSMs still differ."
             ),
         }
     }

@@ -52,7 +52,7 @@ pub(super) fn report(error: &HsmdError, format: LogFormat, mut stream: Stream) {
         (HsmdError::Several(errors), _) => errors.iter().for_each(|error| report(error, format, stream)),
         // The message is written in one piece, because other threads may report at the same time.
         (_, LogFormat::Text) => {
-            drop(stream.write_all(format!("hsmd: {}\n", sanitized(&error.to_string())).as_bytes()))
+            drop(stream.write_all(format!("hsmd: {}\n", sanitized(&error.to_string())).as_bytes()));
         }
         (_, LogFormat::Json) => report_as_json(error, stream),
     }

@@ -14,7 +14,8 @@ pub(super) fn report(line: &str) {
 ///
 /// A message keeps its own line breaks and tabs, but a path must not, and the libraries' errors arrive with their paths
 /// already formatted. Those paths are built from the program's arguments and its working directory. So this function
-/// finds their file names in the message, such as `a` and `b` for `--out=a/b`, and sanitizes those as single-line values.
+/// splits each of those into file names: `--out=a/b` has `a` and `b`. Wherever the message has one of these names, the
+/// name loses its line breaks and tabs, too.
 pub(super) fn sanitized(message: &str) -> String {
     let mut message = message.to_owned();
     for argument in env::args_os().chain(env::current_dir().map(Into::into)) {

@@ -9,7 +9,7 @@ const ALICE: &str = "loginHSM CU alice crypto123";
 const DIFFERS: &str = "Key 6 is shared with bob(CU) on server 2, but not on server 3 of the same cluster.";
 const ANY_DIFFERENCE: &str = "is shared with";
 const LATER: &str = "only later";
-const CAN_WITHDRAW: &str = "another change of it can withdraw a share";
+const CAN_WITHDRAW: &str = "a different change of that key can withdraw a share";
 
 /// Returns a family with the CU carol, in which only servers 0 and 1 share key 6 with bob.
 fn family() -> Family {
@@ -75,7 +75,7 @@ fn the_advice_grants_nothing_in_a_cluster_that_has_revoked_the_share() {
     let log = as_alice(&family, "server 1\nshareKey 6 bob 0\nexit\nshareKey 6 carol 1");
     assert!(!log.contains(CAN_WITHDRAW), "{log}");
 
-    as_alice(&family, &steps(&log, "can keep the share"));
+    as_alice(&family, &steps(&log, "is meant to have the key"));
 
     assert_eq!(servers_sharing_with(&family, "bob"), [0, 1]);
 }
@@ -143,11 +143,11 @@ fn the_note_on_a_copy_says_how_to_complete_it() {
     for copy in ["syncKey 6 2", "syncHSM 2", "syncHSM 2 keys"] {
         let family = family();
         let log = as_alice(&family, &format!("server 0\n{copy}"));
-        assert!(log.contains("Copies to server 2 reach server 3 of the same cluster only later"), "{log}");
+        assert!(log.contains("you copy to server 2 reach server 3 of the same cluster only later"), "{log}");
         assert!(log.contains(CAN_WITHDRAW), "{log}");
         family.play("compareHSM").with_code(4);
 
-        as_alice(&family, &format!("server 0\n{}", steps(&log, "such as a revocation, you can complete")));
+        as_alice(&family, &format!("server 0\n{}", steps(&log, "such as a revocation. For this copy")));
 
         family.play("compareHSM").with_code(0);
     }
@@ -209,7 +209,7 @@ fn the_note_names_an_hsm_that_the_configuration_lacks() {
     let [_, unlisted] = family.clusters[1].names();
 
     let log = copy(&[], 1);
-    assert!(log.contains(&format!("Copies to server 1 reach {unlisted}")), "{log}");
+    assert!(log.contains(&format!("you copy to server 1 reach {unlisted}")), "{log}");
     assert!(log.contains("start the console with --all-members"), "{log}");
 
     copy(&["--all-members"], 3);

@@ -61,6 +61,9 @@ fn text_around_a_server_command_holds_back_a_deletion() {
         "aws-cloudhsm>server 1 # the clone",
         "server0>server 1",
         "$ server 1",
+        "server>1",
+        "server> 1",
+        "server1 # login there",
         "aws-cloudhsm > server1",
         "2. Run `server 1`",
         "exit server 1",
@@ -87,6 +90,9 @@ fn every_way_to_miss_an_exit_holds_back_a_deletion() {
         "$ EXIT",
         "server0 > exit",
         "3. exit",
+        "host:~# exit",
+        "[10:00 AM] server0>server0>exit",
+        "server0> exti",
         "exit\u{a0}now",
     ] {
         let log = pipe(&cluster, &[], &format!("server 0\n{failed}\ndeleteUser CU bob")).with_code(1).stderr;
@@ -95,6 +101,20 @@ fn every_way_to_miss_an_exit_holds_back_a_deletion() {
         assert!(log.contains(refusal), "{failed}: {log}");
     }
     assert_eq!(copies_of(&cluster, "bob"), 2);
+}
+
+/// This fails if one of the sentences that the guard knows as output is reworded.
+#[test]
+fn pasted_output_that_resembles_a_server_command_stops_nothing() {
+    let cluster = Cluster::populated(2);
+    let output = pipe(&cluster, &["--quiet"], "server 0\nsyncHSM 1").with_code(0).stdout;
+    assert!(output.contains(" server 0\n"), "{output}");
+
+    // A line such as `loginHSM success on …` would count as a login.
+    let pasted: Vec<_> = output.lines().filter(|line| !line.starts_with("loginHSM")).collect();
+    pipe(&cluster, &[], &format!("{}\ndeleteUser CU bob", pasted.join("\n"))).with_code(1);
+
+    assert_eq!(copies_of(&cluster, "bob"), 0);
 }
 
 #[test]

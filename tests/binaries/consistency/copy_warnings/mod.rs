@@ -365,8 +365,11 @@ fn warnings(family: &Family, role: Role, command: &str) -> String {
     let log = family.clusters[1].as_documented(&copy(family, role, command).with_code(0).stderr);
     let is_preview =
         |line: &str| ["The servers form", "Plan for", "  "].iter().any(|start| line.starts_with(start));
-    let is_note =
-        |line: &str| ["Copies to", "Until a key", "Unless that"].iter().any(|start| line.starts_with(start));
+    let is_note = |line: &str| {
+        ["The keys that you copy", "Until a key", "You can complete"]
+            .iter()
+            .any(|start| line.starts_with(start))
+    };
     log.lines().filter(|line| !is_preview(line) && !is_note(line)).collect::<Vec<_>>().join("\n")
 }
 
