@@ -38,7 +38,7 @@ impl Shell for Session<'_> {
     fn run_line(&mut self, line: &str) -> Outcome {
         let Some((word, arguments)) = split(line) else { return Outcome::Done };
         self.descriptors.was_read_by_command = false;
-        if let Some(command) = intended_selection(line) {
+        if let Some(command) = intended_selection(line, &self.prompt()) {
             self.assume_selection_fails(command);
         }
 
@@ -73,7 +73,7 @@ impl Shell for Session<'_> {
     fn skip_line(&mut self) {
         if let Some(line) = self.console.rejected_line() {
             self.skip_unread_password(line.expose());
-            if let Some(command) = intended_selection(line.expose()) {
+            if let Some(command) = intended_selection(line.expose(), &self.prompt()) {
                 self.assume_selection_fails(command);
             }
         }

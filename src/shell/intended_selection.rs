@@ -7,16 +7,13 @@ use crate::command::{LookupError, split};
 const SERVER: &str = SelectionCommand::Server.name();
 const EXIT: &str = SelectionCommand::Exit.name();
 
-/// The beginnings of output that a pasted session has, and that resembles a `server` command. `server` prints the first
-/// line, whose first word looks like a typo. `syncHSM` prints the second, which ends in `server N`.
-const SIMILAR_OUTPUT: [&str; 2] = ["Server is in ", "Compared: server "];
-
 /// A line that was pasted, and copied again, has several prompts. The limit keeps a long line from being slow.
 const MAX_PROMPTS: usize = 3;
 
-/// Returns the command that the line is, or that its author has probably meant.
-pub(super) fn intended_selection(line: &str) -> Option<SelectionCommand> {
-    let readings = readings(line);
+/// Returns the command that the line is, or that its author has probably meant. `prompt` is the current prompt.
+pub(super) fn intended_selection(line: &str, prompt: &str) -> Option<SelectionCommand> {
+    // A line that is only `server0>` may be an attempt to select server 0, but not if that server is selected already.
+    let readings = readings(line.trim_start().strip_prefix(prompt).unwrap_or(line));
     // Once a command's name appears, the rest is its arguments, even if a password among them has a `>`.
     let begins_with_command = |text: &str| split(text).is_some_and(|(word, _)| COMMANDS.get(word).is_some());
     match readings.iter().find(|text| begins_with_command(text)) {
@@ -32,7 +29,7 @@ fn readings(line: &str) -> Vec<&str> {
     // After a space, `#` begins a comment.
     let (mut rest, _) = line.split_once(" #").unwrap_or((line, ""));
     while readings.len() <= MAX_PROMPTS
-        && let Some((_, behind)) = rest.split_once(['>', '$', '#'])
+        && let Some((_, behind)) = rest.split_once(['>', '$', '%', '#'])
     {
         readings.push(behind.trim());
         rest = behind;
@@ -42,7 +39,7 @@ fn readings(line: &str) -> Vec<&str> {
 
 /// Like [`intended_selection`], for a line without a prompt.
 fn selection_in(line: &str) -> Option<SelectionCommand> {
-    if SIMILAR_OUTPUT.iter().any(|output| line.starts_with(output)) {
+    if is_similar_output(line) {
         return None;
     }
 
@@ -61,6 +58,19 @@ fn selection_in(line: &str) -> Option<SelectionCommand> {
         }
     };
     if is_server { Some(SelectionCommand::Server) } else { is_exit.then_some(SelectionCommand::Exit) }
+}
+
+/// Recognizes the output of `server` and `syncHSM` that resembles a `server` command in a pasted session:
+///
+/// ```text
+/// Server is in 'E2' mode...
+/// server 1(hsm): nothing to copy
+/// Compared: server 1(hsm) has the users and keys of server 0
+/// ```
+fn is_similar_output(line: &str) -> bool {
+    line.starts_with("Server is in ")
+        || (line.starts_with("server ") && line.contains("): "))
+        || line.starts_with("Compared: server ")
 }
 
 /// Recognizes a line such as ``2. Run `server 1` ``, but no output such as `Users on server 1(hsm):`.

@@ -90,6 +90,7 @@ fn every_way_to_miss_an_exit_holds_back_a_deletion() {
         "$ EXIT",
         "server0 > exit",
         "3. exit",
+        "host ~ % exit",
         "host:~# exit",
         "[10:00 AM] server0>server0>exit",
         "server0> exti",
@@ -163,7 +164,7 @@ fn changes_go_on_if_the_script_says_where_or_that_they_should() {
         (&[], &relogin, 2),
         (&[], "y\ninfo server 7\ninfo server 0\nloginHSM success on server 0(10.0.0.1)\nexti", 2),
         (&[], "server 0\nServer is in 'E2' mode...\ny\nhelp exit\nexit -h\nserver0>listUsers", 1),
-        (&[], "server 0\nnext\nDid you mean exit?\nserver0>info server 1", 1),
+        (&[], "server 0\nserver0>\nserver0> y\nnext\nDid you mean exit?\nserver0>info server 1", 1),
         (&[], "server 0\nexti\nexit", 2),
         (&["--on-error", "continue"], "server 0\nexti", 1),
     ]

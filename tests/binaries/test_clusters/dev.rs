@@ -33,7 +33,7 @@ fn two_runs_of_the_same_commands_print_the_same_bytes() {
     let [first, second] = [(); 2].map(|()| run(&mut console(&["--dev", "3"]), COMMANDS).with_code(1));
     assert_eq!(listed_users(&first.stdout).len(), 4);
     assert_eq!(first.stdout, second.stdout);
-    assert!(first.stderr.contains("loginHSM PRECO admin password"), "{}", first.stderr);
+    assert_eq!(first.stderr, second.stderr);
 }
 
 #[test]
