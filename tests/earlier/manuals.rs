@@ -17,7 +17,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
 
-use page::{Page, files_in};
+use page::{Page, files_in, manual_pages};
 use play::Sandbox;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
@@ -225,7 +225,7 @@ fn pages(root: &Path) -> Vec<Page> {
         let text = fs::read_to_string(root.join(&path)).unwrap();
         Page::parse(path, ADAPTATIONS.iter().fold(text, |text, (old, new)| text.replace(old, new)))
     };
-    files_in(root, "docs").into_iter().chain(["README.md".to_owned()]).map(read).collect()
+    manual_pages(root).chain(["README.md".to_owned()]).map(read).collect()
 }
 
 /// Plays a few pages at a time, because they mostly wait.

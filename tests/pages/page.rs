@@ -35,7 +35,7 @@ impl Page {
     /// Reads all pages, starting with README.md.
     pub(crate) fn all() -> Vec<Self> {
         let first = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"].map(str::to_owned);
-        first.into_iter().chain(files_in(Path::new("."), "docs")).map(Self::read).collect()
+        first.into_iter().chain(manual_pages(Path::new("."))).map(Self::read).collect()
     }
 
     fn read(path: String) -> Self {
@@ -110,6 +110,11 @@ impl Block {
     fn with_input(command: &str, input: &str) -> Self {
         Self { script: format!("{command} << 'END_OF_FILE'\n{input}END_OF_FILE\n"), shown: None }
     }
+}
+
+/// Returns the paths of the manual's pages, relative to `root`. Pictures are left out.
+pub(crate) fn manual_pages(root: &Path) -> impl Iterator<Item = String> {
+    files_in(root, "docs").into_iter().filter(|path| path.ends_with(".md"))
 }
 
 /// Returns the files in a directory of `root` and in its subdirectories. The paths are relative to `root`.

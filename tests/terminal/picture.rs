@@ -17,6 +17,9 @@ genSymKey -t 31 -s 32 -l invoices -u 4
 genSymKey -t 31 -s 32 -l payments
 ";
 
+const WHITE: (u8, u8, u8) = (255, 255, 255);
+const DARK_GREY: (u8, u8, u8) = (36, 41, 47);
+
 const CTRL_L: &str = "\x0c";
 
 #[test]
@@ -48,7 +51,9 @@ fn the_picture_shows_the_real_prompt() {
 
     let screen = session.styled_screen();
     assert!(screen.starts_with("aws-cloudhsm>loginHSM CU alice *********"), "{screen}");
-    let picture = anstyle_svg::Term::new().render_svg(&screen);
+    // In the default colours, grey on black, dim text is hard to read.
+    let picture =
+        anstyle_svg::Term::new().fg_color(WHITE.into()).bg_color(DARK_GREY.into()).render_svg(&screen);
     if env::var("DOCS").is_ok_and(|value| value == "overwrite") {
         fs::write(PICTURE, &picture).unwrap();
     }
