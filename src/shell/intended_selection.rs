@@ -68,8 +68,9 @@ fn selection_in(line: &str) -> Option<SelectionCommand> {
 /// Compared: server 1(hsm) has the users and keys of server 0
 /// ```
 fn is_similar_output(line: &str) -> bool {
-    line.starts_with("Server is in ")
-        || (line.starts_with("server ") && line.contains("): "))
+    let server = line.strip_prefix("server ").and_then(split);
+    server.is_some_and(|(number_and_name, _)| number_and_name.ends_with("):"))
+        || line.starts_with("Server is in ")
         || line.starts_with("Compared: server ")
 }
 

@@ -62,6 +62,7 @@ fn text_around_a_server_command_holds_back_a_deletion() {
         "server0>server 1",
         "$ server 1",
         "server>1",
+        "server 1 # clone (west): bob",
         "server> 1",
         "server1 # login there",
         "aws-cloudhsm > server1",
