@@ -66,7 +66,7 @@
 //! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands as input for [`translate`].
 //! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
 //! * [`arguments`] reads the command line, and hides its passwords from the process list.
-//! * [`outcome`], [`waiting`] and [`plural`] are small helpers that several modules share.
+//! * [`outcome`], [`waiting`], [`plural`] and `executable` are small helpers that several modules share.
 
 pub use ::{client, crypto, files, hsm, key_file, protocol, wire};
 pub use client::{cluster, interrupt};
@@ -85,6 +85,7 @@ pub mod configure;
 pub mod console;
 mod deprecated;
 pub mod dev;
+mod executable;
 pub mod generate;
 pub mod kmu;
 pub mod outcome;

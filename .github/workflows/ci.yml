@@ -35,7 +35,7 @@ jobs:
         with:
           tool: cargo-semver-checks@0.51.0
       - run: .ci/semver
-  # The test suite needs Linux. This is the first session, a transcript, a cluster on ports of 127.0.0.1, and a signature.
+  # The test suite needs Linux. These are the first session, the examples, three kinds of lasting cluster, and a signature.
   macos:
     runs-on: macos-15
     timeout-minutes: 45
@@ -44,9 +44,20 @@ jobs:
       - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
       - run: cloudhsm_mgmt_util check --strict --dev 2 examples/runbook.transcript
+      - run: cloudhsm_mgmt_util check examples
+      - run: |
+          cloudhsm_mgmt_util --dev 3 --dev-dir /tmp/kept < examples/first_session.txt
+          cloudhsm_mgmt_util --dev-dir /tmp/kept -c listUsers
       - run: |
           hsmd cluster init /tmp/cluster --nodes 3 --host 127.0.0.1 --port 22250
           hsmd start /tmp/cluster
           cloudhsm_mgmt_util /tmp/cluster < examples/first_session.txt
           hsmd stop /tmp/cluster
+      - run: |
+          sudo ifconfig lo0 alias 127.0.1.1
+          sudo ifconfig lo0 alias 127.0.1.2
+          hsmd cluster init target/cluster --nodes 2
+          hsmd start target/cluster
+          cloudhsm_mgmt_util config/cloudhsm_mgmt_config.cfg < examples/first_session.txt
+          hsmd stop target/cluster
       - run: cc -std=gnu17 -o target/sign packaging/sign.c && hsmd exec -- target/sign target/debug/libcloudhsm_pkcs11.dylib

@@ -1,12 +1,12 @@
 #!/bin/bash
 # Deletes all keys with a label: delete_by_label.sh LABEL. CLOUDHSM_ROLE and CLOUDHSM_PIN say whose.
 set -euo pipefail
-token=0 references=()
+token=0 references=
 while [ -n "$token" ]; do
     page=$(cloudhsm-cli key list --filter "attr.label=$1" --starting-token "$token")
-    mapfile -t -O ${#references[@]} references < <(jq -r '.data.matched_keys[]."key-reference"' <<<"$page")
+    references+=" $(jq -r '.data.matched_keys[]."key-reference"' <<<"$page")"
     token=$(jq -r '.data.next_token // empty' <<<"$page")
 done
-for reference in "${references[@]}"; do
+for reference in $references; do
     cloudhsm-cli key delete --filter "key-reference=$reference" | jq -r --arg reference "$reference" '"\($reference): \(.data.message)"'
 done

@@ -54,6 +54,8 @@ pub(crate) use script::{
 };
 pub use script::{EchoedBy, Origin, Script, read_script, warn_of_spaces};
 pub(crate) use signal_listener::{ENDING_SIGNALS, set_signal_handler};
+#[cfg(feature = "service")]
+pub(crate) use signal_listener::{KEYBOARD_SIGNALS, Sender};
 pub(crate) use signals::before_exit_by_signal;
 pub use signals::{exit_by_signal, not_ignored};
 pub use stream::write_stdout;

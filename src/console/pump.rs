@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
 
-use rustix::event::{PollFd, PollFlags, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 
@@ -101,6 +101,25 @@ enum NextStep {
     Read,
 }
 
+/// How long to wait for room in the socket before trying to send anyway. On macOS 14, reading from a datagram socket
+/// does not wake its sender, so the wait would never end.
+const RETRY_DELAY: Timespec = Timespec { tv_sec: 0, tv_nsec: 5_000_000 };
+
+impl NextStep {
+    /// Waits until this step can be tried, and returns it. Returns `Stop` instead if `stopped` is readable.
+    fn wait(self, terminal: BorrowedFd<'_>, sender: BorrowedFd<'_>, stopped: &PipeReader) -> Self {
+        let (fd, flags, timeout) = match self {
+            Self::Stop => return self,
+            Self::Read => (terminal, PollFlags::IN, None),
+            Self::Forward => (sender, PollFlags::OUT, Some(&RETRY_DELAY)),
+        };
+        let mut fds = [PollFd::new(stopped, PollFlags::IN), PollFd::from_borrowed_fd(fd, flags)];
+        while let Err(Errno::INTR) = poll(&mut fds, timeout) {}
+        let [stopped, _] = &fds;
+        if stopped.revents().is_empty() { self } else { Self::Stop }
+    }
+}
+
 impl Forwarder {
     /// Forwards input until stopped, and returns the bytes not yet sent. Returning closes the socket, which the editor
     /// sees as the end of input.
@@ -119,17 +138,8 @@ impl Forwarder {
 
     /// Waits for the next step. More input is read only once the queue is empty; until then the kernel buffers it.
     fn wait(&self) -> NextStep {
-        let (next, fd, flags) = if self.queue.is_empty() {
-            (NextStep::Read, self.tty.input(), PollFlags::IN)
-        } else {
-            (NextStep::Forward, self.sender.as_fd(), PollFlags::OUT)
-        };
-        let mut fds = [PollFd::new(&self.stopped, PollFlags::IN), PollFd::from_borrowed_fd(fd, flags)];
-        while let Err(Errno::INTR) = poll(&mut fds, None) {}
-        match fds {
-            [stopped, _] if !stopped.revents().is_empty() => NextStep::Stop,
-            _ => next,
-        }
+        let next = if self.queue.is_empty() { NextStep::Read } else { NextStep::Forward };
+        next.wait(self.tty.input(), self.sender.as_fd(), &self.stopped)
     }
 
     /// Tries to send the first byte of the queue. Returns `false` if the socket has failed.
@@ -163,3 +173,28 @@ impl Forwarder {
 const CTRL_C: u8 = 3;
 const CTRL_Z: u8 = 26;
 const CTRL_BACKSLASH: u8 = 28;
+
+#[cfg(test)]
+mod tests {
+    use std::os::fd::AsFd;
+    use std::time::Duration;
+    use std::{io, thread};
+
+    use super::{NextStep, SendFlags, packet_sockets, send};
+
+    #[test]
+    fn queued_bytes_are_tried_again_although_the_socket_never_reports_room() {
+        let (receiver, sender) = packet_sockets().unwrap();
+        while send(&sender, b"x", SendFlags::DONTWAIT).is_ok() {}
+        let (stopped, stop) = io::pipe().unwrap();
+        // This ends a wait that has no timeout, and so fails the test.
+        thread::spawn(move || {
+            thread::sleep(Duration::from_secs(60));
+            drop(stop);
+        });
+
+        let step = NextStep::Forward.wait(receiver.as_fd(), sender.as_fd(), &stopped);
+
+        assert!(matches!(step, NextStep::Forward));
+    }
+}

@@ -18,11 +18,29 @@ use super::no_echo;
 /// The signals with which a user or another program asks this program to end.
 pub(crate) const ENDING_SIGNALS: [i32; 4] = [SIGHUP, SIGINT, SIGQUIT, SIGTERM];
 
+/// The signals of Ctrl-C and `Ctrl-\`.
+pub(crate) const KEYBOARD_SIGNALS: [i32; 2] = [SIGINT, SIGQUIT];
+
 /// The sender of a signal: the kernel, for Ctrl-C at the keyboard, or another process.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sender {
     Keyboard,
     Process,
+}
+
+impl Sender {
+    /// Returns the sender that a signal's `si_code` names, or `None` outside Linux: macOS gives every signal the code 0.
+    pub(crate) fn named_by(si_code: i32) -> Option<Self> {
+        // Signals from the kernel have a positive code; those from `kill` do not.
+        let sender = if si_code > 0 { Self::Keyboard } else { Self::Process };
+        cfg!(target_os = "linux").then_some(sender)
+    }
+
+    /// Returns the sender that the console assumes. If the system names none, a signal that a key can raise counts as
+    /// the keyboard's, so that Ctrl-C never ends a session by mistake.
+    fn assumed(signal: i32, named: Option<Self>) -> Self {
+        named.unwrap_or(if KEYBOARD_SIGNALS.contains(&signal) { Self::Keyboard } else { Self::Process })
+    }
 }
 
 struct Listener {
@@ -61,11 +79,23 @@ pub(super) fn handle_pending_signals() {
     let mut current = LISTENER.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(listener) = current.as_mut() else { return };
     for signal in listener.delivery.pending() {
-        // Signals from the kernel have a positive `si_code`; those from `kill` do not.
-        let sender = if signal.si_code > 0 { Sender::Keyboard } else { Sender::Process };
+        let sender = Sender::assumed(signal.si_signo, Sender::named_by(signal.si_code));
         match signal.si_signo {
             SIGCONT => no_echo::hide_once_in_foreground(),
             number => (listener.handler)(number, sender),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{SIGINT, SIGQUIT, SIGTERM, Sender};
+
+    #[test]
+    fn a_signal_without_a_sender_is_the_keyboards_if_a_key_can_raise_it() {
+        assert!(Sender::assumed(SIGINT, None) == Sender::Keyboard);
+        assert!(Sender::assumed(SIGQUIT, None) == Sender::Keyboard);
+        assert!(Sender::assumed(SIGTERM, None) == Sender::Process);
+        assert!(Sender::assumed(SIGINT, Some(Sender::Process)) == Sender::Process);
     }
 }

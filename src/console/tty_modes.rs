@@ -1,5 +1,6 @@
 //! The terminal modes of each phase of the program.
 
+use nix::sys::termios::_POSIX_VDISABLE;
 use rustix::termios::{InputModes, LocalModes, SpecialCodeIndex, Termios};
 
 /// The program's current phase, which decides what Ctrl-C does.
@@ -44,20 +45,20 @@ fn with_raw_input(mut mode: Termios) -> Termios {
 /// handles it.
 fn with_only_ctrl_c(mut mode: Termios) -> Termios {
     mode.local_modes |= LocalModes::ISIG;
-    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
-    mode.special_codes[SpecialCodeIndex::VQUIT] = DISABLED;
+    mode.special_codes[SpecialCodeIndex::VSUSP] = _POSIX_VDISABLE;
+    mode.special_codes[SpecialCodeIndex::VQUIT] = _POSIX_VDISABLE;
     mode
 }
 
 /// Disables Ctrl-Z, which might stop this process but not its pager, or the other way round.
 fn without_suspend(mut mode: Termios) -> Termios {
-    mode.special_codes[SpecialCodeIndex::VSUSP] = DISABLED;
+    mode.special_codes[SpecialCodeIndex::VSUSP] = _POSIX_VDISABLE;
     mode
 }
 
 /// Makes the kernel pass on Ctrl-C and the other signal keys as ordinary bytes.
 ///
-/// rustyline reads the codes of the special keys from the modes, and binds them even if they are disabled (NUL). So the
+/// rustyline reads the codes of the special keys from the modes, and binds them even if they are disabled. So the
 /// codes are set to their usual values.
 fn without_signal_keys(mut mode: Termios) -> Termios {
     mode.local_modes -= LocalModes::ISIG;
@@ -72,6 +73,3 @@ const CTRL_C: u8 = 3;
 const CTRL_D: u8 = 4;
 const CTRL_Z: u8 = 26;
 const CTRL_BACKSLASH: u8 = 28;
-
-/// The code that disables a special key: `_POSIX_VDISABLE` on Linux.
-const DISABLED: u8 = 0;

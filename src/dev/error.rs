@@ -1,7 +1,7 @@
 //! Errors from starting a development cluster.
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::ClusterModeError;
 use crate::plural::counted;
@@ -63,6 +63,17 @@ pub enum DevError {
     /// The HSM type does not support the mode.
     #[error(transparent)]
     Mode(#[from] ClusterModeError),
+}
+
+impl DevError {
+    /// Converts the error with which the HSM in a directory has failed to start.
+    pub(super) fn of_run(hsm: &Path, error: RunError) -> Self {
+        match error {
+            // The message of this error already names the path.
+            RunError::Folder(error) => Self::Folder(error),
+            error => Self::Run(hsm.to_owned(), error),
+        }
+    }
 }
 
 /// The message for a missing CA certificate is AWS's, and names no path. Returns the advice to append to that message.

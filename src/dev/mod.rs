@@ -324,8 +324,7 @@ impl DevCluster {
                 Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
                 Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
             };
-            let running =
-                running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::Run(hsm.to_owned(), error))?;
+            let running = running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::of_run(hsm, error))?;
             dials.push(dial(running.address, server)?);
             if let Some(socket) = started.sockets.get_mut(position) {
                 *socket = running.address;

@@ -10,6 +10,7 @@ use super::{
     cloudhsm_cli, cloudhsm_client, cloudhsm_mgmt_util, configure, configure_component, hsmd, key_mgmt_util,
 };
 use crate::configure::Component;
+use crate::executable;
 
 type Main = fn() -> ExitCode;
 
@@ -57,6 +58,6 @@ fn named_program() -> Option<Main> {
 /// Returns the name by which the executable was called, and then the name of its file, both without a directory.
 fn names() -> impl Iterator<Item = String> {
     let called = env::args_os().next().map(PathBuf::from);
-    let paths = called.into_iter().chain(env::current_exe());
+    let paths = called.into_iter().chain(executable::path());
     paths.filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned()))
 }

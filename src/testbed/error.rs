@@ -70,7 +70,10 @@ pub enum TestbedError {
     /// The option, file or line in which an error has occurred, and that error.
     #[error("{0}: {1}")]
     In(String, Box<Self>),
-    #[error("--net: {0}\nThe host must have this address, and no other program may listen on it.")]
+    #[error(
+        "--net: {0}\nThe host must have this address, and no other program may listen on it. On macOS, \
+         `sudo ifconfig lo0 alias ADDRESS` adds an address."
+    )]
     Address(RunError),
     #[error(
         "{0}\nThe cluster of --dev-dir is not new. An unfinished set-up needs a new directory. If an earlier run \

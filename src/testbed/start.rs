@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::origins::{NextRun, Origins};
 use super::setup::FileState;
@@ -216,6 +217,7 @@ impl Testbed {
         ClusterPlan { nodes, kind, storage }: ClusterPlan,
         net: Option<Ipv4Addr>,
     ) -> Result<Self, TestbedError> {
+        raise_file_limit(&storage);
         let (temporary, directory) = match &storage {
             Storage::Kept(directory) => (None, directory.clone()),
             Storage::None | Storage::ForPrograms(_) => {
@@ -261,6 +263,22 @@ impl Testbed {
         dev.set_numbering(&testbed.numbering());
         testbed.dev = Some(dev);
         Ok(testbed)
+    }
+}
+
+/// Raises the limit on open files. The HSMs run in this process, so both ends of each connection count, and the 256
+/// files that macOS allows by default are too few for a large cluster.
+fn raise_file_limit(storage: &Storage) {
+    const LINUX_DEFAULT: u64 = 1024;
+
+    if !matches!(storage, Storage::ForPrograms(_)) {
+        return hsmd::process::allow_all_files();
+    }
+    // A child process inherits the limit, and may use `select`, which fails for a descriptor above Linux's default.
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    if current.is_some_and(|limit| limit < LINUX_DEFAULT) {
+        // If the hard limit is lower, this fails, and a small cluster runs all the same.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(LINUX_DEFAULT), maximum });
     }
 }
 

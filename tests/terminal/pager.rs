@@ -89,3 +89,18 @@ fn a_program_gets_no_pager() {
     let listed = session.wait_for(PROMPT);
     assert!(listed.contains(LAST) && !listed.contains('\x1b'), "{listed:?}");
 }
+
+/// macOS does not say who has sent a signal, so there Ctrl-C looks like these signals.
+#[test]
+fn the_signals_of_the_keyboard_are_left_to_the_pager_whoever_has_sent_them() {
+    let mut session = person(&console(), &[("PAGER", WAITING_PAGER)]);
+    session.send("help\r");
+    session.wait_for("paged\r\n");
+    session.signal("-INT");
+    session.signal("-QUIT");
+    session.send("next\r");
+    session.wait_for("got next");
+    session.wait_for_row(PROMPT);
+    session.send("listUsers\r");
+    session.wait_for("app_user");
+}

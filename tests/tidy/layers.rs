@@ -17,6 +17,7 @@ struct Layer {
 /// The layers from the bottom up: each may use only earlier ones. For the member crates, Cargo enforces this.
 const LAYERS: &[Layer] = &[
     Layer { name: "outcome", uses: "" },
+    Layer { name: "executable", uses: "" },
     Layer { name: "plural", uses: "" },
     Layer { name: "waiting", uses: "" },
     Layer { name: "sanitize", uses: "" },
@@ -42,11 +43,11 @@ const LAYERS: &[Layer] = &[
     Layer { name: "transcript", uses: "cli cmu command console kmu outcome plural sanitize shell testbed" },
     Layer {
         name: "translate",
-        uses: "cmu command command_log console dev kmu outcome shell successor testbed transcript::line",
+        uses: "cmu command command_log console dev executable kmu outcome shell successor testbed transcript::line",
     },
     Layer {
         name: "programs",
-        uses: "arguments cli cmu command command_log common configure console dev generate kmu outcome plural sanitize shell signing testbed transcript translate",
+        uses: "arguments cli cmu command command_log common configure console dev executable generate kmu outcome plural sanitize shell signing testbed transcript translate",
     },
     Layer { name: "bin", uses: "configure programs" },
 ];

@@ -49,8 +49,8 @@ pub fn protect_memory() {
 
 /// Raises the soft limit on open files to the hard limit, for when the number of HSMs is not yet known.
 pub fn allow_all_files() {
-    let hard = getrlimit(Resource::Nofile).maximum;
-    let soft = hard.or(Some(MACOS_OPEN_MAX));
+    let Rlimit { current, maximum: hard } = getrlimit(Resource::Nofile);
+    let soft = hard.or(current.map(|current| current.max(MACOS_OPEN_MAX)));
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: soft, maximum: hard }) {
         tracing::warn!(%error, "cannot raise the limit on open files");
     }

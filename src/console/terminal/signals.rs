@@ -30,8 +30,9 @@ pub(super) fn exit_by_signal(signal: i32, tty: &Tty) {
 
 fn handle_signal(signal: i32, sender: Sender, tty: &Tty, interrupt: &Interrupt) {
     match (signal, tty.phase(), sender) {
-        // A child process, such as a pager, is using the terminal, and the key is meant for that child.
-        (SIGINT | SIGQUIT, TtyPhase::Delegated, Sender::Keyboard) => {}
+        // A child process, such as a pager, is using the terminal, and the key is meant for that child. As in
+        // `system(3)`, the sender does not matter, because not every system names it.
+        (SIGINT | SIGQUIT, TtyPhase::Delegated, _) => {}
         // A Ctrl-C pressed just as a command ends arrives at the next prompt, and must not end the program.
         (SIGINT, TtyPhase::Running, _) | (SIGINT, TtyPhase::Prompting, Sender::Keyboard) => {
             tty.interrupt();

@@ -128,7 +128,7 @@ impl RecordArguments {
             clone.into_iter().chain(self.faults.iter().map(ToString::to_string)).collect();
         // The transcript names its setup file relative to its own directory. If standard output is not redirected to a
         // file, that directory is unknown, and the script's directory is the best guess.
-        let output = fs::canonicalize("/dev/stdout").ok().filter(|output| output.is_file());
+        let output = stdout_path().filter(|output| output.is_file());
         let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
         let setup = self.hsms.setup.as_deref();
         Recording { script: file, setup, directives: &directives, destination }.run(
@@ -137,6 +137,21 @@ impl RecordArguments {
             StopRule::OnRequest,
         )
     }
+}
+
+/// Returns the path of what standard output is connected to.
+#[cfg(not(target_vendor = "apple"))]
+fn stdout_path() -> Option<PathBuf> {
+    fs::canonicalize("/dev/stdout").ok()
+}
+
+/// Returns the path of what standard output is connected to. On macOS, `/dev/stdout` is no link to that path.
+#[cfg(target_vendor = "apple")]
+fn stdout_path() -> Option<PathBuf> {
+    use std::os::unix::ffi::OsStringExt;
+
+    let path = rustix::fs::getpath(std::io::stdout()).ok()?;
+    Some(std::ffi::OsString::from_vec(path.into_bytes()).into())
 }
 
 /// Replaces the finding that advises `--accept-failures`, which only `check` has.
@@ -227,8 +242,9 @@ impl Recording<'_> {
         // Only the directory is resolved, so that a link to the file keeps its name.
         let resolved = |directory: &Path| fs::canonicalize(Path::new(".").join(directory)).ok();
         let file = resolved(path.parent()?)?.join(path.file_name()?);
-        let can_be_read_again =
-            file.is_file() && !file.starts_with("/proc") && !files::is_standard_input(path.to_str()?);
+        // On Linux, `/dev/fd` has been resolved to a directory in `/proc`.
+        let is_descriptor = file.starts_with("/proc") || file.starts_with("/dev/fd");
+        let can_be_read_again = file.is_file() && !is_descriptor && !files::is_standard_input(path.to_str()?);
         let relative = relative(&file, &resolved(self.destination)?);
         can_be_read_again.then(|| format!("#! setup-file {}", relative.display()))
     }

@@ -52,11 +52,11 @@ pub(super) enum DaemonError {
     #[error("{directory}: cannot listen on {1}: Address already in use", directory = .0.display())]
     AddressInUse(PathBuf, SocketAddr),
     #[error(
-        "{directory}: {1}; if 127.0.0.1 is this host's only loopback address, as on macOS, create the cluster with \
-         `hsmd cluster init NEW_DIR --host 127.0.0.1`",
+        "{directory}: {1}; if 127.0.0.1 is this host's only loopback address, as on macOS, add this one with \
+         `sudo ifconfig lo0 alias {2}`, or create the cluster with `hsmd cluster init NEW_DIR --host 127.0.0.1`",
         directory = .0.display()
     )]
-    NoLoopback(PathBuf, RunError),
+    NoLoopback(PathBuf, RunError, Ipv4Addr),
     #[error("--metrics: cannot listen on {0}: {error}", error = os_error_text(.1))]
     Metrics(SocketAddr, io::Error),
     #[error("--fault {0}: {1}")]
@@ -191,7 +191,7 @@ fn start_error(directory: &Path, error: RunError) -> DaemonError {
                 && address.ip().is_loopback()
                 && *address.ip() != Ipv4Addr::LOCALHOST =>
         {
-            DaemonError::NoLoopback(directory.to_owned(), error)
+            DaemonError::NoLoopback(directory.to_owned(), error, *address.ip())
         }
         error => DaemonError::Hsm(directory.to_owned(), error),
     }

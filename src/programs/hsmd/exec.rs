@@ -14,6 +14,7 @@ use super::error::HsmdError;
 use super::output::report;
 use crate::common::ACTIVATED_BY_SETUP;
 use crate::dev::TypeArguments;
+use crate::executable;
 use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
 
 use super::child::Supervisor;
@@ -192,7 +193,7 @@ fn openssl_directory(cluster_directory: &Path) -> io::Result<Option<PathBuf>> {
 
 /// Returns the path that a file would have in each of `directories`, which are relative to this program's directory.
 fn candidates<const N: usize>(name: &str, directories: [&str; N]) -> [PathBuf; N] {
-    let program = env::current_exe().unwrap_or_default();
+    let program = executable::path().unwrap_or_default();
     directories.map(|directory| program.with_file_name(directory).join(name))
 }
 

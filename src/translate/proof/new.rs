@@ -17,6 +17,7 @@ use crate::translate::output::call;
 use crate::translate::source::Session;
 use crate::translate::state::Origin;
 use crate::translate::variable::is_identifier;
+use crate::executable;
 use crate::translate::{Translated, Translation};
 
 /// Runs the translation of a session. Returns one result for each new line except `quit`: the error message, or `None`
@@ -27,7 +28,7 @@ pub(super) fn run(
     prepared: &PreparedCluster,
     scratch: &Path,
 ) -> Result<Vec<Option<String>>, ProofError> {
-    let cli = env::current_exe()?.with_file_name(Tool::Cli.name());
+    let cli = executable::path()?.with_file_name(Tool::Cli.name());
     let cli_directory = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
 
     // A session that copies between servers needs the original cluster and its clone. `None` selects both.

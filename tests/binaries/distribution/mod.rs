@@ -6,4 +6,5 @@ mod generate;
 mod help;
 mod library;
 mod multicall;
+mod other_systems;
 mod workflow;

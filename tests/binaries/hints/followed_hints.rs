@@ -242,9 +242,10 @@ fn a_host_with_one_loopback_address_runs_the_cluster_that_the_error_names() {
     let output = isolated(&format!(
         "{}; hsmd run NEW_DIR & trap \"kill $!\" EXIT\n\
          until cloudhsm_mgmt_util NEW_DIR/cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'; do sleep 0.2; done",
-        between(&advice, "`", "`")
+        between(&advice, "create the cluster with `", "`")
     ));
     assert_eq!(output.with_code(0).stdout.matches("loginHSM success").count(), 3);
+    assert_eq!(between(&advice, "`", "`"), "sudo ifconfig lo0 alias 127.0.1.1");
 }
 
 #[test]

@@ -8,6 +8,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::fault::{ConnectionFault, Fault};
+use crate::serving::server::ClosedPort;
 
 /// The faults that a relay is to inject, and the state of its listener.
 pub(super) struct Plan {
@@ -24,7 +25,9 @@ pub(super) struct State {
     /// The number of requests that are still to be served normally, and the fault that follows them.
     pub(super) fault: Option<(usize, Fault)>,
     /// The accept task and the token that stops it, while the relay is listening.
-    pub(super) listening: Option<(CancellationToken, JoinHandle<()>)>,
+    pub(super) listening: Option<(CancellationToken, JoinHandle<ClosedPort>)>,
+    /// The port that the accept task has left, while the relay is not listening.
+    pub(super) closed_port: Option<ClosedPort>,
     /// Closes all connections when cancelled.
     pub(super) hang_up: CancellationToken,
 }
@@ -37,6 +40,7 @@ impl Plan {
             connection_fault: ConnectionFault::Open,
             fault: None,
             listening: None,
+            closed_port: None,
             hang_up: CancellationToken::new(),
         };
         Self {
@@ -60,8 +64,8 @@ impl Plan {
         };
         if let Some((stop, listening)) = listening {
             stop.cancel();
-            // The accept task does not panic.
-            let _ = listening.await;
+            let closed_port = listening.await.ok();
+            self.state().closed_port = closed_port;
         }
     }
 

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::time::sleep;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
@@ -17,9 +17,9 @@ use tokio_util::sync::CancellationToken;
 use super::connection::serve;
 use super::damage::{STALL, acceptor, send_ssh_banner, untrusted_tls};
 use super::fault::{ConnectionFault, Fault};
-use super::plan::Plan;
+use super::plan::{Plan, State};
 use crate::serving::run::RunningHsm;
-use crate::serving::server;
+use crate::serving::server::{self, ClosedPort};
 use crate::storage::directory::{CERTIFICATE, KEY};
 use files::os_error_text;
 use wire::identity::TlsIdentity;
@@ -33,8 +33,6 @@ pub struct Relay {
     tls: TlsAcceptor,
     /// Presents a self-signed certificate, for [`ConnectionFault::WrongCertificate`].
     wrong_tls: TlsAcceptor,
-    /// Reserves the port while the relay is not listening.
-    _port: TcpSocket,
 }
 
 /// An error from starting a relay.
@@ -79,11 +77,10 @@ impl Relay {
 
     fn start_with_tls(tls: TlsAcceptor, hsm: SocketAddr, listen: SocketAddr) -> Result<Self, RelayError> {
         let unusable = |error| RelayError::Listen(listen, error);
-        let port = server::bind(listen).map_err(unusable)?;
-        let address = port.local_addr().map_err(unusable)?;
-        let plan = Arc::new(Plan::new(hsm));
-        let relay = Self { address, plan, tls, wrong_tls: untrusted_tls()?, _port: port };
-        relay.listen()?;
+        let listener = server::listen(listen).map_err(unusable)?;
+        let address = listener.local_addr().map_err(unusable)?;
+        let relay = Self { address, plan: Arc::new(Plan::new(hsm)), tls, wrong_tls: untrusted_tls()? };
+        relay.start_accepting(listener, &mut relay.plan.state());
         Ok(relay)
     }
 
@@ -104,7 +101,7 @@ impl Relay {
         }
         let _guard = self.plan.listener_lock.lock().await;
         self.plan.state().connection_fault = connection_fault;
-        self.listen()
+        self.listen_again()
     }
 
     /// Closes all connections, and waits until the HSM and its clients can have noticed.
@@ -138,14 +135,19 @@ impl Relay {
         self.plan.state().hsm = hsm;
     }
 
-    /// Starts the accept task, unless it is already running.
-    fn listen(&self) -> Result<(), RelayError> {
+    /// Listens, unless the relay is listening already.
+    fn listen_again(&self) -> Result<(), RelayError> {
         let mut state = self.plan.state();
         if state.listening.is_some() {
             return Ok(());
         }
-        let listener =
-            server::listen(self.address).map_err(|error| RelayError::Listen(self.address, error))?;
+        let mut port = state.closed_port.take().unwrap_or_else(|| ClosedPort::new(self.address));
+        let listener = port.listen().map_err(|error| RelayError::Listen(self.address, error))?;
+        self.start_accepting(listener, &mut state);
+        Ok(())
+    }
+
+    fn start_accepting(&self, listener: TcpListener, state: &mut State) {
         let stop = CancellationToken::new();
         let accepting = accept_all(
             listener,
@@ -153,8 +155,12 @@ impl Relay {
             (self.tls.clone(), self.wrong_tls.clone()),
             stop.clone(),
         );
-        state.listening = Some((stop, tokio::spawn(accepting)));
-        Ok(())
+        let address = self.address;
+        let task = tokio::spawn(async move {
+            accepting.await;
+            ClosedPort::new(address)
+        });
+        state.listening = Some((stop, task));
     }
 }
 

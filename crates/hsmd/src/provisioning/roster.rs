@@ -4,7 +4,7 @@
 //! configurations in the directory. If either operation is interrupted, the remedy is to remove the member: that
 //! completes a removal, and undoes an addition.
 
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,7 @@ use super::server_lists::{Change, EditError, edit_configs};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::socket::is_served;
 use crate::storage::directory::{
-    DirectoryError, SETTINGS, hsm_directories, numbered_directories, read_cluster_name, read_removed,
+    DirectoryError, SETTINGS, STORE, hsm_directories, numbered_directories, read_cluster_name, read_removed,
     read_settings,
 };
 use crate::storage::ownership::HsmOwner;
@@ -293,7 +293,12 @@ impl Roster {
         if self.directories().all(|other| other == directory || self.foreign.contains(&other)) {
             return Err(RosterError::LastMember(name.to_owned()));
         }
-        if is_served(&directory).unwrap_or_default() {
+        // On some file systems, a running HSM has no control socket, but it always locks its store.
+        let store = directory.join(STORE);
+        let is_locked = store.is_file()
+            && File::open(store)
+                .is_ok_and(|store| matches!(store.try_lock_shared(), Err(TryLockError::WouldBlock)));
+        if is_locked || is_served(&directory).unwrap_or_default() {
             return Err(RosterError::Running(directory));
         }
         let entry = self.entries.remove(position);

@@ -51,18 +51,42 @@ impl Listener {
     async fn refuse(&mut self) -> Option<()> {
         let address = self.socket.as_ref()?.local_addr().ok()?;
         self.close();
-        // Stay bound, so that the kernel does not give the port to another process.
-        let _reserved = bind(address);
+        let mut port = ClosedPort::new(address);
         self.registration.set_listening(false);
         while self.socket.is_none() {
             self.gate.accepting().await;
-            match listen(address) {
+            match port.listen() {
                 Ok(socket) => self.socket = Some(socket),
                 Err(_) => sleep(RETRY_DELAY).await,
             }
         }
         self.registration.set_listening(true);
         Some(())
+    }
+}
+
+/// An address that refuses connections for now, and on which its owner will listen again.
+pub(crate) struct ClosedPort {
+    address: SocketAddr,
+    /// A socket that is bound but does not listen, so that the kernel does not give the port to another process.
+    reservation: Option<TcpSocket>,
+}
+
+impl ClosedPort {
+    /// Takes an address on which nothing listens any more. The port is reserved only on Linux. macOS does not refuse
+    /// a connection to a bound socket, but lets it time out.
+    pub(crate) fn new(address: SocketAddr) -> Self {
+        let reservation = if cfg!(target_os = "linux") { bind(address).ok() } else { None };
+        Self { address, reservation }
+    }
+
+    /// Listens again. This uses the reserved socket if there is one, because not every system binds a second socket to
+    /// the same address.
+    pub(crate) fn listen(&mut self) -> io::Result<TcpListener> {
+        match self.reservation.take() {
+            Some(socket) => socket.listen(BACKLOG),
+            None => listen(self.address),
+        }
     }
 }
 
@@ -76,7 +100,7 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 }
 
 /// Binds an address without listening on it.
-pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
+fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
     socket.bind(address)?;
@@ -86,7 +110,7 @@ pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
 /// Stops listening, so that the address is free. Dropping the listener is not enough: a child process holds a
 /// copy of it between `fork` and `exec`.
 pub fn close(listener: TcpListener) {
-    // Shutting down a listening socket does not fail.
+    // On Linux, this does not fail. Where it does, dropping the listener has to suffice.
     let _ = shutdown(listener, Shutdown::Both);
 }
 
@@ -105,5 +129,40 @@ pub async fn accept(listener: &TcpListener, stop: &CancellationToken) -> Option<
                 sleep(Duration::from_millis(100)).await;
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind;
+    use std::net::TcpStream;
+
+    use rustix::fs::fstat;
+
+    use super::{ClosedPort, close, listen};
+
+    fn closed_port() -> ClosedPort {
+        let listener = listen("127.0.0.1:0".parse().unwrap()).unwrap();
+        let address = listener.local_addr().unwrap();
+        close(listener);
+        ClosedPort::new(address)
+    }
+
+    #[tokio::test]
+    async fn a_closed_port_refuses_and_then_listens_on_its_reserved_socket() {
+        let mut port = closed_port();
+        let reserved = fstat(port.reservation.as_ref().unwrap()).unwrap().st_ino;
+        assert_eq!(TcpStream::connect(port.address).unwrap_err().kind(), ErrorKind::ConnectionRefused);
+
+        let listener = port.listen().unwrap();
+
+        assert_eq!(fstat(&listener).unwrap().st_ino, reserved);
+        TcpStream::connect(port.address).unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_port_without_a_reservation_listens_again() {
+        let mut port = ClosedPort { reservation: None, ..closed_port() };
+        assert_eq!(port.listen().unwrap().local_addr().unwrap(), port.address);
     }
 }

@@ -309,9 +309,16 @@ fn serve_control_socket(
     daemon: Option<Daemon>,
     stop: &CancellationToken,
 ) -> Option<task::JoinHandle<()>> {
-    // This can fail, for example because socket paths are limited to about 100 bytes. The HSM serves anyway.
-    let control = Control::listen(directory).inspect_err(|error| {
-        tracing::warn!(hsm_id = %shared.hsm_id, %error, "no backup, audit or unlock of this HSM while it runs, and only a signal stops it");
+    const CONSEQUENCE: &str =
+        "no backup, audit or unlock of this HSM while it runs, and only a signal stops it";
+
+    // If there is no socket, the HSM serves anyway.
+    let control = Control::listen(directory).inspect_err(|error| match error.kind() {
+        // The user can choose another directory, and must learn that even from `--dev-dir`, which shows no log.
+        io::ErrorKind::Unsupported => {
+            files::report_warning(&format!("{}: {CONSEQUENCE}, because {error}", directory.display()))
+        }
+        _ => tracing::warn!(hsm_id = %shared.hsm_id, %error, "{CONSEQUENCE}"),
     });
     Some(tokio::spawn(control.ok()?.with_hsm(shared, daemon).serve(shared.engine.clone(), stop.clone())))
 }

@@ -29,7 +29,7 @@ use crate::faults::damage;
 use crate::faults::fault::ConnectionFault;
 use wire::keepalive;
 
-pub(crate) use super::listener::bind;
+pub(crate) use super::listener::ClosedPort;
 pub use super::listener::{accept, close, listen};
 
 /// How long requests in progress may take once the HSM is stopping. This is less than a service manager waits

@@ -9,13 +9,16 @@ use std::future::Future;
 use std::io::{self, Read, Write};
 use std::net::Shutdown;
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::symlink;
 use std::os::unix::net;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::FutureExt;
+use rustix::io::Errno;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tempfile::TempPath;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::time::{sleep, timeout};
@@ -23,6 +26,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use zeroize::Zeroizing;
 
 use super::file_id::FileId;
+use crate::storage::file_system;
 
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::socket::ask;
@@ -30,8 +34,8 @@ pub use crate::deprecated::socket::ask;
 /// The file name of the socket.
 const FILE_NAME: &str = "control.sock";
 
-/// The maximum length of a socket's path, in bytes.
-const MAX_PATH: usize = 107;
+/// The maximum length of a socket's path on macOS, in bytes. Linux allows four more.
+const MAX_PATH: usize = 103;
 
 /// How long a client may take to send its request, and to read the response.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -70,7 +74,7 @@ impl Socket {
             Ok(()) | Err(_) => {}
         }
         // The socket's own mode depends on the umask. The directory's mode, 0700, is what protects it.
-        let listener = with_socket_path(directory, UnixListener::bind)?;
+        let listener = with_socket_path(directory, UnixListener::bind).map_err(explain_bind_error)?;
         Ok(Self { listener, file: FileId::of(&path), path })
     }
 
@@ -110,6 +114,16 @@ impl Socket {
                 let _ = serve_connection(stream, handler).await;
             }));
         }
+    }
+}
+
+/// Replaces the error with which a file system rejects all sockets by one that names this cause, and the remedy.
+fn explain_bind_error(error: io::Error) -> io::Error {
+    // The two codes are equal on Linux, but not on macOS.
+    if Errno::from_io_error(&error).is_some_and(|code| [Errno::OPNOTSUPP, Errno::NOTSUP].contains(&code)) {
+        io::Error::new(io::ErrorKind::Unsupported, file_system::explain_unsuitable("cannot hold a socket"))
+    } else {
+        error
     }
 }
 
@@ -193,18 +207,36 @@ fn connect(directory: &Path) -> io::Result<Option<net::UnixStream>> {
     }
 }
 
-/// Calls `open_socket` with the socket's path. If that path is too long for a socket, then on Linux this function
-/// opens the directory, and passes a short equivalent such as `/proc/self/fd/7/control.sock`.
+/// Calls `open_socket` with the socket's path. If that path is too long for a socket, this function passes a short
+/// equivalent, such as `/tmp/.tmpAb12Cd/control.sock`, which leads through a temporary link to the directory.
 fn with_socket_path<T>(
     directory: &Path,
     open_socket: impl FnOnce(PathBuf) -> io::Result<T>,
 ) -> io::Result<T> {
-    let path = directory.join(FILE_NAME);
-    if path.as_os_str().len() <= MAX_PATH || !cfg!(target_os = "linux") {
-        return open_socket(path);
+    if has_room_for_socket(directory) {
+        return open_socket(directory.join(FILE_NAME));
     }
+    if let Some(link) =
+        temporary_link(directory).ok().filter(|link| has_room_for_socket(link) && link.is_dir())
+    {
+        return open_socket(link.join(FILE_NAME));
+    }
+
+    // The directory for temporary files may be read-only, forbid links, or have a long path itself. On Linux, fall back on
+    // the link that `/proc` has for each open file.
     let open_directory = File::open(directory)?;
-    open_socket(PathBuf::from(format!("/proc/self/fd/{}/{FILE_NAME}", open_directory.as_raw_fd())))
+    let link = PathBuf::from(format!("/proc/self/fd/{}", open_directory.as_raw_fd()));
+    open_socket(if link.exists() { &link } else { directory }.join(FILE_NAME))
+}
+
+fn has_room_for_socket(directory: &Path) -> bool {
+    directory.join(FILE_NAME).as_os_str().len() <= MAX_PATH
+}
+
+/// Creates a symbolic link to a directory. Dropping the result removes the link.
+fn temporary_link(directory: &Path) -> io::Result<TempPath> {
+    let target = directory.canonicalize()?;
+    Ok(tempfile::Builder::new().make(|link| symlink(&target, link))?.into_temp_path())
 }
 
 fn exchange(
@@ -220,4 +252,35 @@ fn exchange(
     let mut bytes = Zeroizing::new(Vec::new());
     stream.read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::net::UnixListener;
+
+    use super::{Errno, FILE_NAME, explain_bind_error, has_room_for_socket, is_served, with_socket_path};
+
+    #[test]
+    fn a_socket_with_a_path_too_long_for_macos_needs_no_proc_and_leaves_no_link() {
+        let temporary = tempfile::tempdir().unwrap();
+        let directory = temporary.path().join("d".repeat(90));
+        fs::create_dir(&directory).unwrap();
+
+        let bind = |path| Ok((UnixListener::bind(&path)?, path));
+        let (_listener, path) = with_socket_path(&directory, bind).unwrap();
+
+        assert!(path.as_os_str().len() <= 103, "{path:?}");
+        // If even a temporary directory's path is too long, only `/proc` can help.
+        assert_eq!(path.starts_with("/proc"), !has_room_for_socket(temporary.path()), "{path:?}");
+        assert!(path.starts_with("/proc") || !path.parent().unwrap().is_symlink());
+        assert!(directory.join(FILE_NAME).exists() && is_served(&directory).unwrap());
+    }
+
+    #[test]
+    fn only_a_file_system_without_sockets_is_named_as_the_cause() {
+        let message = explain_bind_error(Errno::OPNOTSUPP.into()).to_string();
+        assert!(message.contains("file system cannot hold a socket") && message.contains("home directory"));
+        assert_eq!(explain_bind_error(Errno::NOSPC.into()).raw_os_error(), Some(Errno::NOSPC.raw_os_error()));
+    }
 }

@@ -16,6 +16,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
 use zeroize::Zeroizing;
 
+use super::file_system::{KEEPS_NO_MODES, explain_unsuitable, ignores_modes, is_private};
 use super::removed::{REMOVED, Removed};
 use super::settings::Settings;
 use super::store::{Store, StoreError};
@@ -88,7 +89,7 @@ pub enum DirectoryError {
     Cluster(PathBuf),
     #[error("{directory}: incomplete: {1} is missing; copy it back, or the whole directory{removal}", directory = .0.display(), removal = removal_advice(.0, .1))]
     HalfMade(PathBuf, String),
-    #[error("{path}: accessible by other users (mode {1:03o}); run `chmod go= {argument}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out", path = .0.display(), argument = shell_argument(.0))]
+    #[error("{path}: accessible by other users (mode {1:03o}); {advice}", path = .0.display(), advice = privacy_advice(.0, ignores_modes))]
     Open(PathBuf, u32),
     /// `hsmd.json` is invalid. The message names the setting.
     #[error("{path}: {1}", path = .0.display())]
@@ -102,6 +103,17 @@ pub enum DirectoryError {
     Pem(#[from] PemError),
     #[error(transparent)]
     Anchor(#[from] AnchorError),
+}
+
+/// Returns the advice for a file or directory that other users can access.
+fn privacy_advice(path: &Path, ignores_modes: fn(&Path) -> bool) -> String {
+    if ignores_modes(path) {
+        return explain_unsuitable(KEEPS_NO_MODES);
+    }
+    format!(
+        "run `chmod go= {}`, or `chmod -R go=` on the directory of a cluster that was copied or checked out",
+        shell_argument(path)
+    )
 }
 
 /// Returns the advice to remove a member, if `missing` is the name of a member's directory, such as `hsm1`. Returns an
@@ -343,5 +355,22 @@ fn check_private(path: &Path) -> Result<(), DirectoryError> {
     let metadata = fs::metadata(path).map_err(unreadable(path))?;
     let mode = metadata.permissions().mode() & 0o777;
     // A directory restored or copied with the wrong mode would silently expose every key.
-    if mode & 0o077 == 0 { Ok(()) } else { Err(DirectoryError::Open(path.to_owned(), mode)) }
+    if is_private(&metadata) { Ok(()) } else { Err(DirectoryError::Open(path.to_owned(), mode)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ignores_modes, privacy_advice};
+
+    #[test]
+    fn chmod_is_advised_only_where_it_has_an_effect() {
+        let directory = tempfile::tempdir().unwrap();
+        assert!(privacy_advice(directory.path(), ignores_modes).starts_with("run `chmod"));
+        assert!(directory.path().read_dir().unwrap().next().is_none(), "the probe is removed");
+
+        let advice = privacy_advice(directory.path(), |_| true);
+        assert!(
+            advice.contains("file system") && advice.contains("home directory") && !advice.contains("chmod")
+        );
+    }
 }

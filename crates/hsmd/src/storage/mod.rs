@@ -7,6 +7,7 @@
 pub mod directory;
 pub mod disk;
 mod empty_directory;
+pub(crate) mod file_system;
 pub mod log_file;
 pub mod next_store;
 pub(crate) mod ownership;

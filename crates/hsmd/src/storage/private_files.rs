@@ -12,6 +12,7 @@ use serde::Serialize;
 use tempfile::NamedTempFile;
 
 use super::empty_directory::EmptyDirectory;
+use super::file_system::{KEEPS_NO_MODES, explain_unsuitable, is_private};
 use files::{Readers, StagedFile, os_error_text};
 
 #[expect(deprecated, reason = "keeps the earlier path")]
@@ -93,6 +94,13 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
 
     if let Some(empty) = &replaced {
         empty.warn_of_replacement(&destination);
+    }
+    if fs::metadata(&destination).is_ok_and(|created| !is_private(&created)) {
+        files::report_warning(&format!(
+            "{}: accessible by other users, so no HSM will start there; {}",
+            dir.display(),
+            explain_unsuitable(KEEPS_NO_MODES)
+        ));
     }
     Ok(())
 }
@@ -238,4 +246,34 @@ fn sync(path: &Path) -> io::Result<()> {
 
 fn unwritable(path: &Path) -> impl Fn(io::Error) -> WriteError + Copy {
     move |source| WriteError::Unwritable(path.to_owned(), source)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::{Permissions, PermissionsExt, WriteError, create_directory, fs};
+
+    thread_local!(static WARNINGS: RefCell<String> = RefCell::default());
+
+    #[test]
+    fn a_new_directory_that_has_not_kept_its_mode_gets_a_warning() {
+        files::report_warnings_with(|warning| WARNINGS.with_borrow_mut(|all| all.push_str(warning)));
+        let parent = tempfile::tempdir().unwrap();
+        for (mode, is_warned) in [(0o700, false), (0o777, true)] {
+            let directory = parent.path().join(mode.to_string());
+            create_directory::<WriteError>(&directory, |staging, _| {
+                fs::set_permissions(staging, Permissions::from_mode(mode)).unwrap();
+                Ok(())
+            })
+            .unwrap();
+
+            let warnings = WARNINGS.take();
+            assert_eq!(
+                warnings.contains("file system") && warnings.contains("home directory"),
+                is_warned,
+                "{warnings}"
+            );
+        }
+    }
 }

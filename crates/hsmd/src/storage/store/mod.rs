@@ -13,6 +13,7 @@
 //! others.
 
 pub mod audit;
+mod backend;
 mod deletion;
 mod header;
 mod journal;
@@ -20,7 +21,6 @@ mod opening;
 mod overlay;
 mod quiet_panics;
 mod tables;
-mod unsynced;
 
 use std::fs::File;
 use std::io;

@@ -11,17 +11,16 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 use std::{io, thread};
 
-use redb::backends::FileBackend;
 use redb::{
     Builder, Database, DatabaseError, ReadableDatabase, ReadableTable, StorageBackend, WriteTransaction,
 };
 
+use super::backend::StoreFile;
 use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::quiet_panics::catch_quietly;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
-use super::unsynced::Unsynced;
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletion, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, StoredFormatError};
@@ -102,7 +101,7 @@ impl Store {
             // pages may then exist only in the kernel's cache, so write them all again.
             disk::rewrite(&file)?;
         }
-        let file = FileBackend::new(file).map_err(unreadable)?;
+        let file = StoreFile::synced(file);
         prefer_newest_commit(&file)?;
         let database = builder().create_with_backend(file);
         let (store, hsm) = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
@@ -117,7 +116,7 @@ impl Store {
     pub(crate) fn open_temporary(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::options().read(true).write(true).open(path)?;
         lock(|| file.try_lock())?;
-        let database = builder().create_with_backend(Unsynced(file)).map_err(unreadable)?;
+        let database = builder().create_with_backend(StoreFile::unsynced(file)).map_err(unreadable)?;
         Self::load(database, Some(path), Mode::Temporary)
     }
 
@@ -237,7 +236,7 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
 fn create_file(path: &Path) -> Result<Database, StoreError> {
     match File::options().read(true).write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(StoreError::Exists),
-        file => builder().create_with_backend(Unsynced(file?)).map_err(failed),
+        file => builder().create_with_backend(StoreFile::unsynced(file?)).map_err(failed),
     }
 }
 
@@ -274,7 +273,6 @@ fn lock(attempt: impl Fn() -> Result<(), TryLockError>) -> Result<(), StoreError
 fn unreadable(error: DatabaseError) -> StoreError {
     match redb::Error::from(error) {
         redb::Error::Io(error) if error.raw_os_error().is_some() => StoreError::System(error),
-        redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
         error => StoreError::Unreadable(error.to_string()),
     }
 }
