@@ -34,6 +34,7 @@ mod restorations;
 mod retries;
 mod rules;
 mod second_factor;
+mod shared_key;
 mod stale_work;
 mod symbolic_crypto;
 mod templates;

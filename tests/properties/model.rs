@@ -209,7 +209,7 @@ impl World {
         }
     }
 
-    fn decide(&self, request: &Request, session: SessionId, round: Round) -> Decision {
+    pub(crate) fn decide(&self, request: &Request, session: SessionId, round: Round) -> Decision {
         let mut worked = None;
         for _ in 0..MAX_WORK {
             let decision = self.decide_with(request, session, round, worked.as_ref());

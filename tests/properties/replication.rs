@@ -1,6 +1,8 @@
 //! Key replication between the HSMs of a cluster, under random histories, partitions and crashes.
 
-use hsm::{Event, KeyState, Verdict};
+use std::collections::BTreeSet;
+
+use hsm::{Event, KeyState, Verdict, VersionOrder};
 use proptest::prelude::*;
 use protocol::message::OperationId;
 use protocol::user::UserType;
@@ -10,6 +12,8 @@ use crate::key_users::OFFICER;
 use crate::model::{self};
 
 use crate::members::{Changes, Cluster, KeyChange, Member, step};
+use crate::shared_key::Command::{DeleteUser, Label, Share, Trust, Unshare};
+use crate::shared_key::{ALL, Action, SharedKey, actions};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
@@ -42,7 +46,7 @@ proptest! {
         }
         for handle in cluster.keys.clone() {
             let states = cluster.versions(handle).into_iter().map(|version| version.map_or(KeyState::DELETED, |of| of.state));
-            prop_assert_eq!(states.collect::<std::collections::BTreeSet<_>>().len(), 1);
+            prop_assert_eq!(states.collect::<BTreeSet<_>>().len(), 1);
         }
     }
 
@@ -61,6 +65,200 @@ proptest! {
             }
         }
     }
+
+    #[test]
+    fn no_share_is_lost_if_all_partial_changes_were_made_on_one_member(actions in actions(Just(vec![0]))) {
+        let mut key = SharedKey::new();
+        for action in &actions {
+            let before = key.version(0).state;
+            key.act(action)?;
+            if key.is_ambiguous {
+                return Ok(());
+            }
+            prop_assert!(matches!(action, Action::Run(..)) || key.version(0).state == before, "{action:?}");
+        }
+        let expected = key.shares(0);
+        prop_assert_eq!(key.settle(), expected);
+    }
+
+    #[test]
+    fn a_revoked_share_never_returns_unless_it_was_granted_again(
+        actions in actions(prop::sample::subsequence(ALL, 1..3)),
+        earlier_members in prop::sample::subsequence(ALL, 0..3),
+    ) {
+        let mut key = SharedKey::new();
+        key.earlier_members.extend(earlier_members);
+        let mut revoked = BTreeSet::new();
+        for action in &actions {
+            match (key.act(action)?, action) {
+                (true, Action::Run(_, Share(user))) => drop(revoked.remove(user)),
+                (true, Action::Run(_, Unshare(user))) => drop(revoked.insert(user)),
+                _ => {}
+            }
+        }
+        // These exchanges are actions, too, so that the key notices if they make it ambiguous.
+        for (to, from) in [(0, 1), (0, 2), (1, 0), (2, 0)] {
+            key.act(&Action::Exchange { to, from })?;
+        }
+        let shares = key.settle();
+        prop_assert!(key.is_ambiguous || revoked.iter().all(|user| !shares.contains(&user.to_string())), "{shares:?}");
+    }
+}
+
+#[test]
+fn a_share_and_trust_on_one_member_outlast_any_command_on_all_and_a_restart() {
+    for command in [Share("dave"), Share("bob"), Unshare("carol"), Label(1), DeleteUser("carol")] {
+        let mut key = SharedKey::new();
+        key.run(ALL, Share("carol"));
+        key.run(&[1], Share("bob"));
+        key.run(&[1], Trust(1));
+        key.run(ALL, command);
+        let expected = key.shares(1);
+        key.cluster.members.iter_mut().for_each(|member| member.kill().unwrap());
+
+        assert_eq!(key.settle(), expected, "{command:?}");
+        assert!(expected.contains(&"bob".to_owned()) && key.key(0).attributes.trusted, "{command:?}");
+    }
+}
+
+#[test]
+fn both_members_merge_to_the_same_version_which_succeeds_both() {
+    let mut key = SharedKey::new();
+    key.run(&[1], Share("bob"));
+    key.run(ALL, Label(1));
+    let before = [0, 1].map(|member| key.version(member));
+    let offers = [1, 0].map(|member| key.cluster.members[member].hsm().offer(&[key.handle]));
+
+    for (member, offer) in key.cluster.members.iter_mut().zip(offers) {
+        member.world.apply(member.hsm().replicate_keys(offer, 0).events);
+    }
+
+    assert_eq!(key.version(0), key.version(1));
+    for version in before {
+        assert!(version.changes < key.version(0).changes);
+        assert_eq!(key.cluster.members[0].hsm().order(key.handle, version, None), VersionOrder::Known);
+    }
+}
+
+#[test]
+fn a_second_share_outlasts_the_merge_of_the_first() {
+    let mut key = SharedKey::new();
+    key.run(&[1], Share("bob"));
+    key.run(ALL, Label(1));
+    key.cluster.exchange(0, 1).unwrap();
+    key.run(&[1], Share("carol"));
+    assert_eq!(key.settle(), ["bob", "carol"]);
+}
+
+#[test]
+fn the_deletion_of_a_user_counts_as_applied_where_the_share_was_revoked_already() {
+    let mut key = SharedKey::new();
+    key.run(ALL, Share("carol"));
+    key.run(&[1], Unshare("carol"));
+    key.run(&[1], Share("bob"));
+    key.run(ALL, DeleteUser("carol"));
+    assert_eq!(key.settle(), ["bob"]);
+}
+
+#[test]
+fn a_revocation_back_to_the_first_state_is_a_change() {
+    let mut key = SharedKey::new();
+    key.run(ALL, Share("bob"));
+    key.run(&[0], Unshare("bob"));
+    key.run(ALL, Label(1));
+    key.run(&[1], Label(2));
+    assert!(key.settle().is_empty());
+}
+
+#[test]
+fn a_change_of_an_earlier_release_is_concurrent_even_after_a_repeated_command() {
+    let mut key = SharedKey::new();
+    key.run(ALL, Share("bob"));
+    key.run(ALL, Share("bob"));
+    key.earlier_members.insert(0);
+    key.run(&[0], Unshare("bob"));
+    key.earlier_members.clear();
+    key.run(ALL, Label(1));
+    key.run(ALL, Label(1));
+    key.run(&[1], Share("carol"));
+    assert!(key.settle().is_empty());
+}
+
+/// Members 1 and 2 reach the same version in different ways, and member 0 covers only the way of member 2.
+#[test]
+fn a_revocation_is_not_hidden_by_an_equal_version_that_was_covered() {
+    for later_commands in 0..2 {
+        let mut key = SharedKey::new();
+        key.run(&[0, 2], Label(1));
+        key.run(&[0, 2], Label(2));
+        key.run(&[0, 1], Share("bob"));
+        key.run(&[1], Unshare("bob"));
+        key.run(ALL, Label(3));
+        assert_eq!(key.version(1), key.version(2));
+        key.cluster.exchange(0, 2).unwrap();
+        (0..later_commands).for_each(|_| key.run(ALL, Label(4)));
+
+        key.cluster.exchange(1, 0).unwrap();
+
+        assert!(key.settle().is_empty(), "{later_commands}");
+    }
+}
+
+#[test]
+fn commands_without_effect_do_not_push_out_the_records_of_changes() {
+    let mut key = SharedKey::new();
+    key.run(&[1], Share("bob"));
+    (0..70).for_each(|_| key.run(ALL, Label(1)));
+    assert_eq!(key.settle(), ["bob"]);
+}
+
+/// Member 0 is not trusted yet when it is told to withdraw the trust, and then replicates the trust from member 1.
+#[test]
+fn a_command_without_effect_does_not_count_for_a_key_that_replication_has_replaced() {
+    let mut key = SharedKey::new();
+    key.run(ALL, Label(1));
+    key.run(&[1, 2], Trust(1));
+    key.run(&[0, 2], Trust(0));
+    key.run(&[1], Label(2));
+    key.cluster.exchange(0, 1).unwrap();
+    assert!(key.key(0).attributes.trusted);
+
+    key.cluster.exchange(2, 0).unwrap();
+
+    assert!(!key.key(2).attributes.trusted);
+}
+
+#[test]
+fn a_share_outlasts_64_commands_however_long_the_history() {
+    for (earlier, later, expected) in [(300, 64, &["bob"][..]), (0, 65, &[])] {
+        let mut key = SharedKey::new();
+        (0..earlier).for_each(|label| key.run(ALL, Label(label)));
+        key.run(&[1], Share("bob"));
+        (0..later).for_each(|label| key.run(ALL, Label(label)));
+        assert_eq!(key.settle(), expected, "{later}");
+    }
+}
+
+#[test]
+fn the_records_of_operations_leave_the_history_its_256_changes() {
+    let mut key = SharedKey::new();
+    key.run(ALL, Label(0));
+    (1..=255).for_each(|label| key.run(&[0], Label(label)));
+    assert_eq!(key.cluster.members[0].hsm().order(key.handle, key.version(1), None), VersionOrder::Known);
+}
+
+#[test]
+fn a_covering_version_waits_for_its_users() {
+    let mut key = SharedKey::new();
+    key.run(&[0], DeleteUser("bob"));
+    key.run(&[1], Share("bob"));
+    key.run(ALL, Label(1));
+
+    let outcome =
+        key.cluster.members[0].hsm().replicate_keys(key.cluster.members[1].hsm().offer(&[key.handle]), 0);
+
+    assert_eq!(outcome.waiting, [(key.handle, Refusal::MaskedOwnerMissing)]);
+    assert!(outcome.unordered.is_empty());
 }
 
 /// A client retries after losing its connection, and the HSM has meanwhile replicated the change.

@@ -13,6 +13,7 @@ mod attestation;
 mod attribute;
 pub mod audit;
 mod audit_counts;
+mod causes;
 mod certificate;
 mod chosen;
 mod cipher;
@@ -239,7 +240,7 @@ impl Hsm {
         let last_record = events.iter().rposition(is_record);
         for (index, event) in events.iter().enumerate() {
             if is_record(event) && Some(index) != last_record {
-                self.histories.clear_touched();
+                self.histories.end_request();
                 self.sessions.note_login_record(event);
             } else {
                 self.apply(event);
@@ -402,14 +403,14 @@ impl Hsm {
     /// Makes this record the head of the audit log. A record also ends a command, so the keys that were changed so far
     /// must not be attributed to the next operation.
     fn set_audit_head(&mut self, record: &AuditRecord) {
-        self.histories.clear_touched();
+        self.histories.end_request();
         self.audit = record.head();
     }
 
     /// Counts a reboot, and drops everything that does not survive a restart.
     fn start(&mut self) {
         self.reboots = self.reboots.saturating_add(1);
-        self.histories.clear_touched();
+        self.histories.end_request();
         self.fences = Tombstones::default();
         self.sessions = Sessions::default();
         self.tokens = Tokens::default();

@@ -1,32 +1,77 @@
 //! Merges two concurrent versions of a key, which arise when HSMs change the key independently, for example during a
 //! network partition.
 //!
-//! The stricter version wins: a deletion beats a change, and the merged key allows only what both versions allow. The
-//! result is the same on either HSM, and is newer than both versions, so all HSMs converge.
+//! If one HSM has applied all the operations that have changed the key on the other, its version *covers* the other's,
+//! and wins; see the module `causes`. Otherwise the stricter version wins: a deletion beats a change, and the merged key
+//! allows only what both versions allow. The result is the same on either HSM, and is newer than both versions, so all
+//! HSMs converge.
 
+use std::collections::BTreeSet;
+
+use super::causes::{OperationHash, Step, is_operation_record};
 use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
 
 impl Hsm {
+    /// Returns the version to accept for an offer whose history has this HSM's version. That is the offer itself, unless
+    /// this HSM has reached its version by a change that the offer has missed.
+    pub(super) fn successor_of_own(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
+        let is_concurrent = self.offer(&[theirs.handle]).pop().is_some_and(|own| {
+            own.key.is_some()
+                && theirs.key.is_some()
+                && own.version.state != theirs.version.state
+                && own.has_change_hidden_from(&theirs)
+        });
+        if is_concurrent { self.merged(theirs) } else { Some(theirs) }
+    }
+
     /// Merges the version that another HSM offers with this HSM's version. Returns `None` if the two are different keys
-    /// with the same handle, or if this HSM lacks a user of the merged key.
+    /// with the same handle, or if this HSM has lost a user with whom the stricter version is shared.
     pub(super) fn merged(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let handle = theirs.handle;
         let own = self.offer(&[handle]).pop()?;
         let (later, earlier) = if own.version > theirs.version { (own, theirs) } else { (theirs, own) };
-        let key = match (&later.key, &earlier.key) {
+        let strict_key = match (&later.key, &earlier.key) {
             (Some(later), Some(earlier)) => Some(restricted(later.clone(), earlier)?),
             _ if deletes(&later, &earlier) || deletes(&earlier, &later) => None,
             _ => return None,
         };
-        let state = match &key {
-            Some(key) => self.state_of(&self.resolve(key).ok()?, &[]),
-            None => KeyState::DELETED,
-        };
+
         let changes = later.version.changes.saturating_add(1);
         let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
         past.add(earlier.version);
         past.add(later.version);
+
+        let (key, state) = match strict_key {
+            None => (None, KeyState::DELETED),
+            Some(_) if let Some((winner, operations)) = covering(&later, &earlier) => {
+                // The winner's HSM may change the key again before it gets the new version. It must then be able to cover
+                // that version, so record the covered operations as the causes of the step from the winner's version.
+                let step = Step { from: winner.version, to: Version { changes, ..winner.version } };
+                for operation in operations {
+                    past.record_operation(operation, step);
+                }
+                (winner.key.clone(), winner.version.state)
+            }
+            Some(key) => {
+                let state = self.state_of(&self.resolve(&key).ok()?, &[]);
+                (Some(key), state)
+            }
+        };
         Some(OfferedKey { handle, version: Version { changes, state }, past, performed: None, key })
+    }
+}
+
+/// Returns the version that covers the other one, and the operations that have made the other's changes.
+fn covering<'a>(
+    one: &'a OfferedKey<CopiedKey>,
+    other: &'a OfferedKey<CopiedKey>,
+) -> Option<(&'a OfferedKey<CopiedKey>, BTreeSet<OperationHash>)> {
+    match (one.operations_covered_by(other), other.operations_covered_by(one)) {
+        (Some(operations), None) => Some((other, operations)),
+        (None, Some(operations)) => Some((one, operations)),
+        // If each version covers the other, the HSMs have applied the same operations in different orders.
+        (Some(_), Some(_)) => None,
+        (None, None) => None,
     }
 }
 
@@ -45,8 +90,9 @@ fn deletes(deletion: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> boo
         .max();
     let is_after_restoration =
         |version: &&Version| restored_from.is_none_or(|changes| version.changes > changes);
-    let is_in_both_histories =
-        |version: &Version| deletion.past.versions.iter().any(|past| past.state == version.state);
+    let is_in_both_histories = |version: &Version| {
+        !is_operation_record(version) && deletion.past.versions.iter().any(|past| past.state == version.state)
+    };
     deletion.key.is_none()
         && is_after_restoration(&&deletion.version)
         && key

@@ -129,7 +129,9 @@ impl Hsm {
             let to_accept = match self.order(handle, offered.version, Some(&offered.past)) {
                 VersionOrder::Known => continue,
                 VersionOrder::Unordered => self.resolve_deletion(&offered).or_else(|| self.merged(offered)),
-                VersionOrder::Newer => self.resolve_deletion(&offered).or(Some(offered)),
+                VersionOrder::Newer => {
+                    self.resolve_deletion(&offered).or_else(|| self.successor_of_own(offered))
+                }
             };
             let Some(OfferedKey { version, past, performed, key, .. }) = to_accept else {
                 unordered.push(handle);

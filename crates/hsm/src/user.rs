@@ -7,6 +7,8 @@
 //! Each rule implements `Decide`: it works out a request's reply and its *events*, without changing the HSM. Applying
 //! the events later makes the change. The caller's permissions have been checked before a rule runs.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
@@ -264,11 +266,15 @@ impl Hsm {
     /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version for
     /// replication.
     pub(super) fn remove_user(&mut self, id: UserId) {
-        self.track_changes(&self.keys.shared_with(id), |hsm| hsm.erase_user(id));
+        // Another HSM may still share a key with the user, although this HSM has revoked that share. The deletion then
+        // changes the key there, and must count as applied here. So every key that has ever changed is tracked, too.
+        let shared = self.keys.shared_with(id);
+        let handles: BTreeSet<_> = shared.into_iter().chain(self.histories.changed_handles()).collect();
+        self.track_changes(&Vec::from_iter(handles), |hsm| hsm.erase_user(id));
         // A key's history normally records the operation that changed the key. Another HSM that receives the key
         // by replication can then answer a retry of that operation as done. That would be wrong here, because the other
-        // HSM has not deleted the user yet. `clear_touched` keeps the operation out of these keys' histories.
-        self.histories.clear_touched();
+        // HSM has not deleted the user yet. `withhold_operation` keeps the deletion out of `History::operation`.
+        self.histories.withhold_operation();
     }
 
     /// Deletes a user and the shares that the user holds, without giving the keys new versions.

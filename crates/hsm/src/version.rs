@@ -8,13 +8,15 @@
 //! `tombstones` keeps a separate record of the deletion, which outlasts that history.
 //!
 //! A client makes a change on every HSM, so all get the same new version. Changes on different sides of a
-//! network partition are concurrent, and are merged. Only a deletion and a restoration are ordered by a `timestamp`.
+//! network partition are concurrent, and are merged, with the help of their recorded `causes`. Only a deletion and a
+//! restoration are ordered by a `timestamp`.
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::causes::{OperationHash, Step, is_operation_record};
 use super::hash::sha256_of;
 use super::timestamp::Fate;
 use super::{Hsm, Key, UserName};
@@ -46,7 +48,7 @@ pub struct History {
     /// The number of changes so far.
     pub changes: u32,
     /// The first version and the most recent ones, oldest first. An entry may be no real version, but the encoded time
-    /// of the last deletion or restoration: see the module `timestamp`.
+    /// of the last deletion or restoration, or the record of an operation: see the modules `timestamp` and `causes`.
     pub versions: Vec<Version>,
     /// The client's operation that made the last change, if that operation changed no other key and deleted no user.
     pub operation: Option<OperationId>,
@@ -70,6 +72,17 @@ pub(super) struct Histories {
     /// The keys that the events of the current request have changed so far, for [`Self::attribute_to`].
     #[serde(skip)]
     touched: Vec<KeyHandle>,
+    /// What those events have done to each key that they were applied to, for the records of the module `causes`.
+    #[serde(skip)]
+    steps: Vec<KeyStep>,
+}
+
+/// A step of one key, whose operation is not known yet.
+#[derive(Clone, PartialEq, Eq)]
+struct KeyStep {
+    handle: KeyHandle,
+    fingerprint: [u8; 32],
+    step: Step,
 }
 
 /// The number of versions that a key remembers, including its first. If another HSM's version is so old that the
@@ -77,14 +90,24 @@ pub(super) struct Histories {
 const MAX_VERSIONS: usize = 256;
 
 impl History {
-    /// Appends a version, or moves it to the end if the history has it already.
-    pub(super) fn add(&mut self, version: Version) {
-        self.versions.retain(|known| *known != version);
-        self.versions.push(version);
-        // Drop the second oldest version. The oldest must stay, because it identifies the key that a tombstone belongs
-        // to.
-        if self.versions.len() > MAX_VERSIONS {
-            self.versions.remove(1);
+    /// Appends an entry, or moves it to the end if the history has it already.
+    pub(super) fn add(&mut self, entry: Version) {
+        self.versions.retain(|known| *known != entry);
+        self.versions.push(entry);
+        if is_operation_record(&entry) { self.limit_records(entry) } else { self.limit_versions() }
+    }
+
+    /// Drops the second oldest version if there is one too many. The oldest must stay, because it identifies the key
+    /// that a tombstone belongs to.
+    fn limit_versions(&mut self) {
+        if self.versions.len() <= MAX_VERSIONS {
+            return;
+        }
+        let mut versions = self.versions.iter().enumerate().filter(|(_, entry)| !is_operation_record(entry));
+        if versions.clone().count() > MAX_VERSIONS
+            && let Some((second_oldest, _)) = versions.nth(1)
+        {
+            self.versions.remove(second_oldest);
         }
     }
 
@@ -119,47 +142,75 @@ impl Histories {
         self.of.keys().copied()
     }
 
+    /// Like [`handles`](Self::handles), without the keys whose history has only a timestamp.
+    pub(super) fn changed_handles(&self) -> impl Iterator<Item = KeyHandle> {
+        self.of.iter().filter(|(_, past)| past.changes > 0).map(|(handle, _)| *handle)
+    }
+
     /// Returns whether both values share their memory, as they do after `clone` until either is modified.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self.of.ptr_eq(&other.of)
     }
 
-    /// Records that a key has changed from the state `before`.
-    fn record_change(&mut self, handle: KeyHandle, before: KeyState) {
+    /// Records that a key has changed.
+    fn record_change(&mut self, handle: KeyHandle, step: Step) {
         let past = Arc::make_mut(self.of.entry(handle).or_default());
-        past.add(Version { changes: past.changes, state: before });
-        past.changes = past.changes.saturating_add(1);
+        past.add(step.from);
+        past.carry_records_over(step);
+        past.changes = step.to.changes;
         past.operation = None;
         self.touched.push(handle);
     }
 
-    /// Records in the history of the key that has just changed which operation of a client changed it. If the client
-    /// retries that operation on an HSM that received the change by replication, that HSM can then replay the reply.
-    /// Nothing is recorded if the operation changed several keys.
+    /// Records which operation of a client the events since the last call belong to.
+    ///
+    /// If the operation has changed only one key, it also becomes that key's [`History::operation`]. If the client
+    /// retries the operation on an HSM that received the change by replication, that HSM can then replay the reply.
     pub(super) fn attribute_to(&mut self, operation: OperationId) {
+        for KeyStep { handle, fingerprint, step } in &self.steps {
+            // A key without a history has never changed. It can cover no other version, so it needs no record.
+            if let Some(past) = self.of.get_mut(handle) {
+                Arc::make_mut(past).record_operation(OperationHash::new(operation, *fingerprint), *step);
+            }
+        }
         if let [handle] = *self.touched.as_slice()
             && let Some(past) = self.of.get_mut(&handle)
         {
             Arc::make_mut(past).operation = Some(operation);
         }
+        self.end_request();
+    }
+
+    /// Keeps the current request from becoming the [`History::operation`] of a key that it has changed so far.
+    pub(super) fn withhold_operation(&mut self) {
         self.touched.clear();
     }
 
-    pub(super) fn clear_touched(&mut self) {
+    /// Keeps the changes so far from being attributed to a later operation.
+    pub(super) fn end_request(&mut self) {
         self.touched.clear();
+        self.steps.clear();
     }
 }
 
 impl Hsm {
     /// Runs `apply`, which may change the keys with these handles, and adds a version to each key that it changed.
     pub(super) fn track_changes(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
-        let before: Vec<_> = handles.iter().map(|handle| (*handle, self.state(*handle))).collect();
+        let before: Vec<_> =
+            handles.iter().filter_map(|handle| Some((*handle, self.version(*handle)?))).collect();
         apply(self);
-        for (handle, before) in before {
-            if let Some(before) = before
-                && self.state(handle) != Some(before)
+        for (handle, from) in before {
+            let state = self.state(handle).unwrap_or(KeyState::DELETED);
+            let mut step = Step { from, to: from };
+            if state != from.state {
+                step.to = Version { changes: from.changes.saturating_add(1), state };
+                self.histories.record_change(handle, step);
+            }
+            // A deletion and a restoration are ordered by their timestamps, and so get no record of their operation.
+            if let Ok(key) = self.keys.token(handle)
+                && from.state != KeyState::DELETED
             {
-                self.histories.record_change(handle, before);
+                self.histories.steps.push(KeyStep { handle, fingerprint: key.material.fingerprint, step });
             }
         }
     }
