@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use super::advice::{for_limited_server, missing_type, show_advice};
 use super::arguments::USER_TYPE;
 use super::arguments::password::PASSWORD;
-use super::commands::{set_attribute, sync_key};
+use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
@@ -24,9 +24,9 @@ impl Session<'_> {
         let _span = tracing::debug_span!("command", name = %command.name).entered();
         tracing::debug!("started");
 
-        // Only consecutive `syncKey` and `setAttribute` lines reuse the servers' user lists. Any other command may change
-        // users, or reveal that another client has changed them.
-        if ![sync_key::COMMAND.name, set_attribute::COMMAND.name].contains(&command.name) {
+        // Only consecutive `syncKey` lines reuse the servers' user lists. Any other command may change users, or reveal
+        // that another client has changed them.
+        if command.name != sync_key::COMMAND.name {
             self.recent_users.forget();
         }
         let arguments = &*self.with_password_prompt(command, arguments);

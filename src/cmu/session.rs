@@ -112,10 +112,10 @@ pub struct Session<'a> {
     /// named at startup. If a command such as `createUser` finds any other HSM in the cluster, it warns that this HSM
     /// has missed the change.
     pub(super) known_members: Option<Config>,
-    /// The servers' user lists, which consecutive `syncKey` and `setAttribute` commands reuse.
+    /// The servers' user lists, which consecutive `syncKey` commands reuse.
     pub(crate) recent_users: RecentUsers,
     /// What the operator has been told about each cluster's replication.
-    pub(super) replication_notes: ReplicationNotes,
+    pub(crate) replication_notes: ReplicationNotes,
     /// The servers on which a user's password has proved to differ from that on other servers.
     pub(super) refused_logins: RefusedLogins,
     /// Each user who has needed a second factor, with the text ` -2fa PATH`. Advice appends that text when it suggests

@@ -43,7 +43,6 @@ pub use fold::{fold, rows};
 pub use json::JsonConsole;
 pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
 pub(crate) use no_echo::NoEcho;
-pub(crate) use opening::has_terminal_input;
 pub use opening::{Lines, Output, is_at_terminal, open, open_for, open_split};
 pub(crate) use opening::{open_for_command, open_script, script_of};
 pub(crate) use redaction::{

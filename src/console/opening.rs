@@ -65,12 +65,6 @@ pub fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-/// Returns whether a console's lines come from a terminal, or from a copied screen that `check` replays. Unlike
-/// [`Console::has_person`], this also holds before a person has been detected, and with redirected output.
-pub(crate) fn has_terminal_input(console: &dyn Console) -> bool {
-    console.has_person() || (console.reads_standard_input() && io::stdin().is_terminal())
-}
-
 /// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
 /// scripts.
 ///

@@ -49,6 +49,8 @@ pub(crate) struct Environment {
     pub(crate) directives: Arc<AtomicU64>,
     /// Whether the console's configuration sets `e2e_encryption.enable`, which the startup banner reports as ignored.
     pub(crate) sets_e2e: bool,
+    /// Whether the HSMs are known not to replicate keys.
+    pub(crate) is_replication_off: bool,
     /// The console's configuration file, unless there are several or none.
     pub(crate) config: Option<PathBuf>,
     /// The explanation for the first session that has failed at startup. `check` and `record` report it if that failure
@@ -255,6 +257,7 @@ impl Sites {
                 session.on_refusal = options.on_refusal;
                 // The session caches the servers' user lists, and must not reuse them after a directive.
                 session.recent_users.directives = Arc::clone(&self.environment.directives);
+                session.replication_notes.is_replication_off = self.environment.is_replication_off;
                 ToolSession::Console(Box::new(session))
             }
             Tool::Keys => {

@@ -260,6 +260,8 @@ impl Testbed {
             }
         }
 
+        // Only a cluster for child processes replicates. `--dev-dir` may have joined such a cluster.
+        testbed.environment.is_replication_off = !testbed.is_temporary();
         dev.set_numbering(&testbed.numbering());
         testbed.dev = Some(dev);
         Ok(testbed)

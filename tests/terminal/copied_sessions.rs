@@ -140,19 +140,3 @@ fn only_the_hints_of_this_run_pass_and_only_a_shown_login_is_repeated() {
         check(&screen.replace(old, &new)).with_code(1);
     }
 }
-
-#[test]
-fn the_warnings_about_a_share_precede_the_confirmation_and_may_be_in_the_file() {
-    let (screen, check) = session(&[
-        "createUser CU bob password1\ny\ncreateUser CU carol password1\ny\nchangePswd CU alice password1\ny",
-        "loginHSM CU alice password1\nserver 0\nshareKey 6 bob 1\ny\nexit",
-        "shareKey 6 carol 1\ny\nsetAttribute 6 3 renamed\ny",
-    ]);
-
-    let warning = "Key 6 is shared with bob(CU) on server 0, but not on server 1";
-    for command in ["shareKey 6 carol 1", "setAttribute 6 3 renamed"] {
-        assert!(screen.contains(&format!(">{command}\n{warning}")), "{screen}");
-    }
-    assert_eq!(screen.matches(warning).count(), 2, "{screen}");
-    check(&screen).with_code(0);
-}

@@ -44,7 +44,6 @@ mod screens;
 mod script_passwords;
 mod second_factor;
 mod secrets;
-mod sharing_check;
 mod shell_completion;
 mod state;
 mod tools;

@@ -1,7 +1,7 @@
 //! Finds the users, the key and the servers that a failed command line refers to, so that advice can name them.
 
 use crate::cmu::arguments::user_ref::UserRef;
-use crate::cmu::arguments::{KEY_HANDLE, SERVER, SOURCE_SERVER, USER_NAME, USER_TYPE};
+use crate::cmu::arguments::{KEY_HANDLE, SERVER, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE};
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Kind, ParsedArgs};
 use protocol::Access;
@@ -16,6 +16,8 @@ pub(super) struct FailedCommand<'l> {
     pub(super) key: Option<KeyHandle>,
     /// The users given by ID or by name alone, such as those to share a key with.
     pub(super) user_refs: Vec<UserRef>,
+    /// Whether the command is a `shareKey` that ends shares.
+    pub(super) is_unshare: bool,
     /// The server that the command copies to.
     pub(super) destination: Option<usize>,
     /// The server that the command copies from or compares with. The operator takes this server's users and keys to be
@@ -40,12 +42,23 @@ impl<'l> FailedCommand<'l> {
             .as_ref()
             .zip(users_argument)
             .and_then(|(args, argument)| UserRef::parse_list(args, argument).ok());
+        let is_unshare = args
+            .as_ref()
+            .is_some_and(|args| args.takes(&SHARING) && matches!(args.boolean(&SHARING), Ok(false)));
         let destination = word(&SERVER).and_then(|word| word.parse().ok());
         // `compareHSM` names its source. The commands that copy name their destination, and copy from the selected
         // server.
         let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
         let source = word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(selected.filter(|_| is_copy));
-        Self { command, type_and_name, key, user_refs: users.unwrap_or_default(), destination, source }
+        Self {
+            command,
+            type_and_name,
+            key,
+            user_refs: users.unwrap_or_default(),
+            is_unshare,
+            destination,
+            source,
+        }
     }
 
     /// Returns the command line for a different user, with `-hpswd`, which prompts, in place of any password. For

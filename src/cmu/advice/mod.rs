@@ -47,7 +47,7 @@ pub(super) mod refused_login;
 mod remedy;
 pub(super) mod repair;
 pub(super) mod second_factors;
-mod sharing;
+pub(super) mod sharing;
 pub(super) mod steps;
 
 pub(super) use self::account::missing_type;

@@ -20,6 +20,8 @@ pub(super) const SERVER: Argument = Argument::word("server-number", Kind::Server
 pub(super) const SOURCE_SERVER: Argument =
     Argument { name: "source-server", what: "source-server", ..SERVER }.optional();
 pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
+pub(super) const SHARING: Argument =
+    Argument { what: "share/unshare key? 1/0", ..Argument::word("(share/unshare key?) 1/0", Kind::Number) };
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 
 /// Parses the [`SERVICE`] argument.

@@ -25,7 +25,6 @@ pub(in crate::cmu) enum UserRef {
 }
 
 /// The user lists of the servers that responded, each with its server's number.
-#[derive(Clone, Default)]
 pub(in crate::cmu) struct UserLists(pub(in crate::cmu) Vec<(usize, Vec<UserRow>)>);
 
 impl UserRef {

@@ -45,7 +45,7 @@ mod logout_hsm;
 mod quit;
 mod register_quorum_pub_key;
 pub(super) mod server;
-pub(super) mod set_attribute;
+mod set_attribute;
 mod set_m_value;
 mod share_key;
 mod sync_hsm;

@@ -1,18 +1,12 @@
 //! The `setAttribute` command.
 
-use crate::cmu::advice::steps::current_user;
 use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::arguments::attribute::{SETTABLE, parse_settable};
-use crate::cmu::arguments::user_ref::UserLists;
 use crate::cmu::caution::confirm_with_banner;
-use crate::cmu::compare::SharingCheck;
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::fan_out::left_behind::{LOOK_UP_TIMEOUT, dials_of};
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use crate::common::length_advice;
-use crate::console::has_terminal_input;
-use client::cluster::authenticated_users_uncounted;
 use protocol::attribute::{self, Attribute, Value};
 
 pub(in crate::cmu) static COMMAND: Command = Command {
@@ -48,17 +42,7 @@ struct SetAttribute {
 impl Action for SetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { operation } = *self;
-        // Whoever types at a terminal needs the warning before the confirmation. That takes a look-up on new connections
-        // first. A script saves that time, and gets the warning after the change.
-        let lists = if has_terminal_input(session.console) && SharingCheck::applies_to(session) {
-            look_up_users(session)
-        } else {
-            UserLists::default()
-        };
-        let mut shares = SharingCheck::new(operation.handle, lists);
-        shares.warn_before_change(session);
         confirm_with_banner(session)?;
-
         if let Value::Text(text) = &operation.value {
             // If the text is too long, the HSMs only say that the input is invalid. The remark gives the limit, and is
             // shown if the command fails.
@@ -66,24 +50,12 @@ impl Action for SetAttribute {
         }
         let repeat_line = repeat_line(&operation);
         let verify_command = "getAttribute";
-        let result = Change::of_key(COMMAND.name, repeat_line, verify_command).run(session, operation);
-        shares.warn_after_change(session, &result);
-        result
+        Change::of_key(COMMAND.name, repeat_line, verify_command).run(session, operation)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         check.confirm()
     }
-}
-
-/// Lists the users of the servers that have a login. This uses separate connections, so that a server which hangs keeps
-/// the session's connection.
-fn look_up_users(session: &mut Session<'_>) -> UserLists {
-    let mut servers = session.scope();
-    servers.retain(|number| current_user(session, *number).is_some());
-    let dials = dials_of(session, &servers);
-    let lists = session.watched(async |_| authenticated_users_uncounted(&dials, LOOK_UP_TIMEOUT).await);
-    UserLists(servers.into_iter().zip(lists).filter_map(|(number, users)| Some((number, users?))).collect())
 }
 
 /// Returns the command line that repeats the change on a server that has missed it.

@@ -1,11 +1,10 @@
 //! The `shareKey` command.
 
-use crate::cmu::arguments::KEY_HANDLE;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
+use crate::cmu::arguments::{KEY_HANDLE, SHARING};
 use crate::cmu::caution::confirm_with_banner;
 use crate::cmu::fan_out::change::Change;
-use crate::cmu::fan_out::replication::note_after_share;
-use crate::cmu::fan_out::share::{CheckedShare, Share};
+use crate::cmu::fan_out::share::Share;
 use crate::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::command::{Argument, Kind, Permission};
 use protocol::key::{self, Sharing};
@@ -33,49 +32,30 @@ can use them.",
 };
 
 const USERS: Argument = Argument::word("user-ids", Kind::UserIds);
-const SHARING: Argument =
-    Argument { what: "share/unshare key? 1/0", ..Argument::word("(share/unshare key?) 1/0", Kind::Number) };
 
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.reconnect(&session.scope());
         // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them.
-        let checked = self.check_users(session)?;
-        let mut other_shares = checked.sharing_check();
-        other_shares.warn_before_change(session);
+        let share = Some(self.check_users(session)?);
+        let verify_command = "getKeyInfo";
+        let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), verify_command) };
         confirm_with_banner(session)?;
-
-        let result = change_sharing(session, &self, checked);
-        other_shares.warn_after_change(session, &result);
-        result?;
-
-        if let Some(selected) = session.pinned
-            && self.sharing == Sharing::Share
-        {
-            note_after_share(session, selected);
+        let has_only_ids = self.users.iter().all(|user| matches!(user, UserRef::Id(_)));
+        if has_only_ids {
+            // No name has to be looked up, so the operation needs no list of users.
+            return change.run(session, self.operation(&[]));
         }
-        Ok(())
+        // Each name must be looked up on each server. But a server that is down cannot list its users yet, and may
+        // still take part if the operator answers Retry. So a first dry run, the probe, settles which servers take
+        // part, and the names are looked up afterwards. The probe uses `ListTokens`, but any request that needs a login
+        // would do.
+        change.run_after_probe(session, ListTokens, |session, servers| {
+            UserLists::read(session, servers).request(|users| self.operation(users))
+        })
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         check.confirm()
     }
-}
-
-fn change_sharing(session: &mut Session<'_>, share: &Share, checked: CheckedShare) -> Result<(), Stop> {
-    let verify_command = "getKeyInfo";
-    let change =
-        Change { share: Some(checked), ..Change::of_key(COMMAND.name, share.command_line(), verify_command) };
-    let has_only_ids = share.users.iter().all(|user| matches!(user, UserRef::Id(_)));
-    if has_only_ids {
-        // No name has to be looked up, so the operation needs no list of users.
-        return change.run(session, share.operation(&[]));
-    }
-    // Each name must be looked up on each server. But a server that is down cannot list its users yet, and may
-    // still take part if the operator answers Retry. So a first dry run, the probe, settles which servers take
-    // part, and the names are looked up afterwards. The probe uses `ListTokens`, but any request that needs a login
-    // would do.
-    change.run_after_probe(session, ListTokens, |session, servers| {
-        UserLists::read(session, servers).request(|users| share.operation(users))
-    })
 }

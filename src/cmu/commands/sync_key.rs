@@ -21,9 +21,7 @@ Copies a key from the selected server to another one, with its handle, attribute
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
 differs, the command prompts before replacing it.
 
-The other HSMs of the destination's cluster get the key only later, by replication. If the key changes before that, it
-can lose a share. To complete the copy now, repeat it for each of those servers, unless that would overwrite a newer
-change, such as a revocation.
+The other HSMs of the destination's cluster get the key only later, by replication.
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",

@@ -43,7 +43,12 @@ impl Action for SyncUser {
         let route = CopyRoute::new(session, self.destination)?;
         let id = self.user.id_on(session, route.source)?;
         let inserted = copy_and_report(session, route, &UserCopy { id, shown_type: Cell::default() })?;
-        warn_of_other_id(session, &self.user, id, (route.destination, *inserted.id()));
+        if *inserted.id() != id && session.wants_diagnostics() {
+            // The remedy is to share keys by name, so the warning has the name even if the line has an ID.
+            let users = session.reply_without_fault_count(route.source, ListUsers).unwrap_or_default();
+            let user = UserRef::Id(id).find(&users).map_or(self.user, |row| UserRef::naming(row, &users));
+            warn_of_other_id(session, &user, id, (route.destination, *inserted.id()));
+        }
         warn_if_user_stays_locked(session, route.source, route.destination, id, &inserted);
         warn_after_sync_user(session, route, id, &inserted);
         Ok(())

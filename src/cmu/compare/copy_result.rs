@@ -77,18 +77,16 @@ pub(in crate::cmu) fn warn_if_user_stays_locked(
     }
 }
 
-/// Names the ID of a user's copy if it is not the original's, because scripts share keys by ID.
+/// Names the ID of a user's copy, which is not the original's, because scripts share keys by ID.
 pub(in crate::cmu) fn warn_of_other_id(
     session: &mut Session<'_>,
     user: &impl Display,
     original_id: UserId,
     (destination, id): (usize, UserId),
 ) {
-    if id != original_id {
-        session.console.warn(&format!(
-            "The copy of user {user} has ID {id} on server {destination}, instead of ID {original_id}."
-        ));
-    }
+    session.console.warn(&format!(
+        "The copy of user {user} has ID {id} on server {destination}, instead of ID {original_id}."
+    ));
 }
 
 /// Warns if users whom the plans have copied have other IDs on a destination. `inventories` are from after the copies.

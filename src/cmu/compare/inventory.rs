@@ -30,11 +30,6 @@ impl Name {
         shown(&self.folded).into_owned()
     }
 
-    /// Returns the name for an argument that also accepts an ID. A name of only digits needs its type, as in `7(CU)`.
-    pub(in crate::cmu) fn argument(&self) -> String {
-        if self.folded.bytes().all(|byte| byte.is_ascii_digit()) { self.to_string() } else { self.word() }
-    }
-
     /// Returns the user as JSON.
     pub(super) fn value(&self) -> Value {
         json!({ "type": self.user_type.to_string(), "name": self.word() })

@@ -1,4 +1,4 @@
-//! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of other commands.
+//! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of `syncKey` and `syncUser`.
 //!
 //! `gather` fetches each server's contents as an [`Inventory`]. `difference` finds how the inventories differ, and
 //! `brief` condenses that for a screen. `plan` lists the copies that would make one server match another, and `preview`
@@ -16,7 +16,6 @@ mod plan;
 mod preview;
 mod ranges;
 mod recent_users;
-mod sharing;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
@@ -32,4 +31,3 @@ pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copi
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{RecentUsers, users_of_each};
-pub(super) use sharing::SharingCheck;

@@ -1,9 +1,9 @@
 //! Caches the servers' users for a few seconds.
 //!
 //! After `syncKey` has copied a key, it compares the credentials of the users on both servers, in order to warn of
-//! differences. `setAttribute` needs the names of a shared key's users. A script may have many such lines in a row, and
-//! the cache saves fetching the users for each line. Any other command clears the cache. So does a directive, which is
-//! a line such as `#! server 1 is down` that instructs a test cluster.
+//! differences. A script may have many `syncKey` lines in a row, and the cache saves fetching the users for
+//! each line. Any other command clears the cache. So does a directive, which is a line such as `#! server 1 is down`
+//! that instructs a test cluster.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;

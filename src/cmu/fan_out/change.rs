@@ -187,6 +187,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
 
         let outcome =
             self.supervised(async |cluster, supervisor| cluster.commit(prepared, request, supervisor).await);
+        if let Some(share) = &mut self.change.share {
+            share.read_remaining_shares(self.session, &outcome);
+        }
         self.finish::<O>(&outcome)
     }
 
@@ -250,7 +253,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         let missing: Vec<usize> = outcome
             .missing
             .iter()
-            .filter(|(_, failure)| !self.change.is_already_done(failure))
+            .filter(|(number, failure)| self.change.needs_repair(*number, failure))
             .map(|(number, _)| *number)
             .collect();
 

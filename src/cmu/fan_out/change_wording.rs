@@ -88,13 +88,14 @@ impl Change {
         Self { is_replicated: true, ..Self::new(name, repeat_line, verify_command) }
     }
 
-    /// Returns the command line that repairs this server. If it is unknown whom the IDs of `shareKey` mean on the
-    /// server, the line has the users' names instead.
+    /// Returns the command line that repairs this server.
     pub(super) fn repair_line(&self, number: usize) -> String {
-        match &self.share {
-            Some(share) if share.is_unchecked_on(number) => share.line_with_names(),
-            Some(_) | None => self.repeat_line.clone(),
-        }
+        self.share.as_ref().map_or_else(|| self.repeat_line.clone(), |share| share.repair_line(number))
+    }
+
+    /// Returns whether a server that has failed still lacks the change.
+    pub(super) fn needs_repair(&self, number: usize, failure: &ServerError) -> bool {
+        !self.is_already_done(failure) && !self.share.as_ref().is_some_and(|share| share.is_done_on(number))
     }
 
     /// Returns whether a server has failed because it has this change already, from whichever command.

@@ -20,7 +20,7 @@ use protocol::user::{ListUsers, UserId, UserRow, UserType};
 
 /// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
 /// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
-pub(in crate::cmu) const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
+const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A warning about more users than this gives their number instead of their names.
 const MAX_NAMED_USERS: usize = 10;
@@ -119,7 +119,7 @@ pub(in crate::cmu) fn warn_after_sync_hsm(
 }
 
 /// Returns what is needed to open a separate connection to each of these servers.
-pub(in crate::cmu) fn dials_of(session: &Session<'_>, servers: &[usize]) -> Vec<Dial> {
+fn dials_of(session: &Session<'_>, servers: &[usize]) -> Vec<Dial> {
     servers.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect()
 }
 

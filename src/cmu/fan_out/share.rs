@@ -2,11 +2,17 @@
 //!
 //! Each HSM assigns its own user IDs. A user whom `syncUser` has copied may therefore have another ID on the
 //! destination, and ID 4 may be alice on one server and bob on another.
+//!
+//! After a partial change, this module also knows what each server still needs.
 
+use std::collections::BTreeMap;
+
+use crate::cmu::advice::sharing::holders_on;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::cmu::compare::SharingCheck;
 use crate::cmu::{Session, Stop};
 use crate::sanitize::shown;
+use client::cluster::{ChangeOutcome, ServerError};
+use protocol::Refusal;
 use protocol::key::{KeyHandle, ShareKey, Sharing};
 use protocol::user::{ListUsers, UserId, UserRow, UserType};
 
@@ -22,6 +28,8 @@ pub(in crate::cmu) struct Share {
 pub(in crate::cmu) struct CheckedShare {
     share: Share,
     lists: UserLists,
+    /// For each server that has refused an unshare, those of the command's users who still have the key there.
+    still_shared: BTreeMap<usize, Vec<UserRef>>,
 }
 
 impl Share {
@@ -35,7 +43,7 @@ impl Share {
                 UserRef::Name(..) => lists.check(session, &user)?,
             }
         }
-        Ok(CheckedShare { share: self.clone(), lists })
+        Ok(CheckedShare { share: self.clone(), lists, still_shared: BTreeMap::new() })
     }
 
     /// Returns the operation for one server. Names are resolved to IDs in `users`, that server's user list.
@@ -62,11 +70,6 @@ impl Share {
 }
 
 impl CheckedShare {
-    /// Returns the check of the key's other shares, which reuses the user lists.
-    pub(in crate::cmu) fn sharing_check(&self) -> SharingCheck {
-        SharingCheck::new(self.share.handle, self.lists.clone()).except(self.share.crypto_users().collect())
-    }
-
     /// Returns whether it is unknown whom one of the IDs means on server `number`. That is so if the server's users
     /// have not been read, or if the server had no user with that ID, because it may give the ID to anybody later.
     pub(super) fn is_unchecked_on(&self, number: usize) -> bool {
@@ -89,9 +92,38 @@ impl CheckedShare {
         self.share.ids().try_for_each(|id| check_same_user(session, &self.lists, id))
     }
 
-    /// Returns the command line with each ID replaced by the user's name, if a server has listed that user. Unlike an
-    /// ID, a name means the same user on every server.
-    pub(super) fn line_with_names(&self) -> String {
+    /// An HSM refuses a whole unshare if one of the users has no share there. If other servers have made the change,
+    /// this finds out which shares remain on each server that has refused it.
+    pub(super) fn read_remaining_shares(&mut self, session: &mut Session<'_>, outcome: &ChangeOutcome) {
+        let Share { handle, sharing, .. } = &self.share;
+        if *sharing == Sharing::Share || (outcome.done.is_empty() && outcome.unknown.is_empty()) {
+            return;
+        }
+        let refusing =
+            outcome.missing.iter().filter(|(_, error)| *error == ServerError::Refused(Refusal::InvalidInput));
+        for (number, _) in refusing {
+            let remaining = holders_on(session, &[*number], *handle, &self.users_for(*number));
+            self.still_shared.extend(remaining);
+        }
+    }
+
+    /// Returns whether a server has refused an unshare although nothing is left to end there.
+    pub(super) fn is_done_on(&self, number: usize) -> bool {
+        self.still_shared.get(&number).is_some_and(Vec::is_empty)
+    }
+
+    /// Returns the command line that repairs a server.
+    pub(super) fn repair_line(&self, number: usize) -> String {
+        let users = self.still_shared.get(&number).cloned().unwrap_or_else(|| self.users_for(number));
+        Share { users, ..self.share }.command_line()
+    }
+
+    /// Returns the command's users for one server. If it is unknown whom the IDs mean there, each ID is replaced by the
+    /// user's name, provided that a server has listed that user. Unlike an ID, a name means the same user on every server.
+    fn users_for(&self, number: usize) -> Vec<UserRef> {
+        if !self.is_unchecked_on(number) {
+            return self.share.users.clone();
+        }
         let named = |user: &UserRef| {
             let mut lists = self.lists.0.iter();
             let name = lists.find_map(|(_, users)| Some(UserRef::naming(user.find(users)?, users)));
@@ -100,7 +132,7 @@ impl CheckedShare {
                 (UserRef::Id(_) | UserRef::Name(..), _) => user.clone(),
             }
         };
-        Share { users: self.share.users.iter().map(named).collect(), ..self.share }.command_line()
+        self.share.users.iter().map(named).collect()
     }
 }
 

@@ -34,7 +34,7 @@ fn the_console_as_a_co() {
         ("changePswd CU carol crypto34", "4 ChangePassword, 1 ListMembers"),
         ("deleteUser CU carol", "4 DeleteUser, 1 ListMembers"),
         ("findAllKeys 3 0", "2 ListKeys"),
-        ("setAttribute 6 134 0", "2 InspectKey, 4 SetAttribute"),
+        ("setAttribute 6 134 0", "4 SetAttribute"),
         ("getMValue 3", "2 GetMValue"),
         (
             "compareHSM",
@@ -54,12 +54,8 @@ fn the_console_as_a_cu() {
     let table = [
         ("getKeyInfo 6", "2 DescribeKey"),
         ("getAttribute 6 3", "2 ReadAttributes"),
-        ("shareKey 6 4 1", "2 InspectKey, 2 ListUsers, 4 ShareKey"),
-        // Only a shared key needs its users' names.
-        ("setAttribute 6 3 renamed", "2 InspectKey, 2 PrintUsers, 4 SetAttribute"),
-        ("setAttribute 7 3 renamed", "2 InspectKey, 4 SetAttribute"),
-        // The note on replication needs the members only once.
-        ("server 0\nshareKey 6 4 1\nshareKey 6 4 1", "1 ListMembers, 2 ListUsers, 4 ShareKey"),
+        ("shareKey 6 4 1", "2 ListUsers, 4 ShareKey"),
+        ("setAttribute 6 3 renamed", "4 SetAttribute"),
         ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 InspectKey"),
     ];
     check(cmu, ("loginHSM CU alice crypto12", "1 ListMembers, 2 Login"), &table);

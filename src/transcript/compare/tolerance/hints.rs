@@ -23,6 +23,13 @@ const ANY_WORD: &str = "[..]";
 /// them only if the mode has to change.
 const ANY_MODE: &str = "[mode]";
 
+/// Begins a retired sentence that one command may have given several times.
+const REPEATED: &str = "[repeated] ";
+
+/// The greatest number of times that the words between `{` and `}` stand in a retired sentence. Such words are a list
+/// with an item for each HSM of a cluster.
+const MAX_ITEMS: usize = 32;
+
 static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
     LazyLock::new(|| RETIRED.lines().filter(|line| !line.starts_with('#')).map(Sentence::retired).collect());
 
@@ -33,6 +40,8 @@ struct Sentence {
     keywords: Vec<String>,
     /// The forms in which a file may have the line, each normalized by [`wording`].
     wordings: Vec<String>,
+    /// How often one command's output may have each wording.
+    max_occurrences: usize,
 }
 
 impl Sentence {
@@ -42,11 +51,14 @@ impl Sentence {
         let earlier = without_later_additions(line);
         let mut wordings = vec![wording(line), wording(&earlier)];
         wordings.dedup();
-        Self { keywords: plain_words(&earlier), wordings }
+        Self { keywords: plain_words(&earlier), wordings, max_occurrences: 1 }
     }
 
     fn retired(line: &str) -> Self {
-        Self { keywords: plain_words(line), wordings: in_each_mode(line) }
+        let (line, max_occurrences) =
+            line.strip_prefix(REPEATED).map_or((line, 1), |line| (line, usize::MAX));
+        let wordings = with_each_length(line).iter().flat_map(|line| in_each_mode(line)).collect();
+        Self { keywords: plain_words(&line.replace(['{', '}'], "")), wordings, max_occurrences }
     }
 }
 
@@ -66,7 +78,6 @@ fn without_later_additions(line: &str) -> String {
 }
 
 /// Returns the expected text with blank lines in place of hints: those that this run has given, and the retired ones.
-/// Each of these hints blanks at most one occurrence of each of its wordings.
 ///
 /// In the expected text, a hint may be wrapped at any word, and have its commands on lines of their own. It may also
 /// have other addresses in place of those in `hsms`.
@@ -90,15 +101,16 @@ pub(crate) fn blanked<'e>(
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut line_wordings: Vec<String> = lines.iter().map(|line| wording(line)).collect();
 
-    for sentence in candidates.iter().flat_map(|sentence| &sentence.wordings) {
-        let Some((start, length)) = find(&line_wordings, sentence, hsms) else { continue };
+    for Sentence { wordings, max_occurrences, .. } in candidates {
         // A line that was printed, too, is compared as output.
-        if find(&printed, sentence, &[]).is_some() {
-            continue;
-        }
-        for (line, text) in lines.iter_mut().zip(&mut line_wordings).skip(start).take(length) {
-            *line = "";
-            text.clear();
+        for sentence in wordings.iter().filter(|sentence| find(&printed, sentence, &[]).is_none()) {
+            for _ in 0..*max_occurrences {
+                let Some((start, length)) = find(&line_wordings, sentence, hsms) else { break };
+                for (line, text) in lines.iter_mut().zip(&mut line_wordings).skip(start).take(length) {
+                    *line = "";
+                    text.clear();
+                }
+            }
         }
     }
 
@@ -116,6 +128,14 @@ fn plain_words(line: &str) -> Vec<String> {
     plain.map(str::to_owned).collect()
 }
 
+/// Returns a retired sentence with each possible length of its list, the longest first. For example, `Run {a b}` gives
+/// `Run a b a b` and `Run a b`, among others.
+fn with_each_length(sentence: &str) -> Vec<String> {
+    let parts = sentence.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)));
+    let Some((before, (item, after))) = parts else { return vec![sentence.to_owned()] };
+    (1..=MAX_ITEMS).rev().map(|count| format!("{before}{}{after}", vec![item; count].join(" "))).collect()
+}
+
 /// Returns the wordings of a retired sentence, the longest first. Each [`ANY_MODE`] becomes `server [..]`, `exit` or
 /// nothing.
 fn in_each_mode(sentence: &str) -> Vec<String> {
@@ -129,7 +149,7 @@ fn in_each_mode(sentence: &str) -> Vec<String> {
 /// Returns the words of a hint, without the word `then` and the commas that separate its commands. For example,
 /// `exit, then listUsers` becomes `exit listUsers`.
 fn wording(line: &str) -> String {
-    let words = line.split_whitespace().filter(|word| *word != "then").map(|word| word.trim_end_matches(','));
+    let words = line.split_whitespace().map(|word| word.trim_end_matches(',')).filter(|word| *word != "then");
     words.collect::<Vec<_>>().join(" ")
 }
 

@@ -360,13 +360,13 @@ fn check(cases: &[Case]) {
 }
 
 /// Makes a copy that succeeds, and returns its standard error, without what `syncHSM` shows before its prompt.
-/// The note on replication is left out, too, because `unreplicated_shares` tests it.
+/// The note on replication is left out, too, because `kept_shares` tests it.
 fn warnings(family: &Family, role: Role, command: &str) -> String {
     let log = family.clusters[1].as_documented(&copy(family, role, command).with_code(0).stderr);
     let is_preview =
         |line: &str| ["The servers form", "Plan for", "  "].iter().any(|start| line.starts_with(start));
     let is_note = |line: &str| {
-        ["The keys that you copy", "Until a key", "You can complete"]
+        ["The copy reaches", "To copy there now", "To give every HSM"]
             .iter()
             .any(|start| line.starts_with(start))
     };
