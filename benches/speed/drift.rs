@@ -273,6 +273,7 @@ fn exponent(
     (few, few_time): (usize, Duration),
     (many, many_time): (usize, Duration),
 ) -> Row {
+    assert!(!few_time.is_zero() && !many_time.is_zero(), "{what}: a time was not measured");
     let growth = (many_time.as_secs_f64() / few_time.as_secs_f64()).ln() / (many as f64 / few as f64).ln();
     let comparison =
         Comparison { what, peer: "the exponent of a linear growth", budget: Some(1.1), rounds: 1 };

@@ -83,15 +83,21 @@ fn count_syncs(what: &'static str, hsms: &Hsms, mut changes: impl FnMut() -> Dur
     strace
         .args(["-f", "-e", "trace=fsync,fdatasync", "-p", &hsms.daemon.0.id().to_string(), "-o"])
         .arg(&trace);
-    let strace = Background(strace.stdin(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
+    let mut strace = Background(strace.stdin(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
     // Give strace time to attach.
     thread::sleep(Duration::from_millis(500));
+    // `hsmd` forbids debuggers, so a strace without that privilege has ended by now.
+    if strace.0.try_wait().unwrap().is_some() {
+        return Row::Skipped { what, missing: "privilege to trace hsmd (CAP_SYS_PTRACE)" };
+    }
     changes();
     run(Command::new("kill").args(["-INT", &strace.0.id().to_string()]));
     wait_for_exit(strace);
+    let syncs = syncs(&trace);
+    assert!(syncs > 0, "{what}: strace has seen no sync");
     // A commit has two phases, so that damage to the last one is detected.
     let comparison = Comparison { what, peer: "one each", budget: Some(2.0), rounds: 1 };
-    comparison.counted(f64::from(syncs(&trace)) / f64::from(CHANGES))
+    comparison.counted(f64::from(syncs) / f64::from(CHANGES))
 }
 
 fn wait_for_exit(mut strace: Background) {

@@ -72,6 +72,7 @@ impl Comparison {
 
     /// Returns a row for two sizes in kilobytes.
     pub(crate) fn sized(self, ours: u64, theirs: u64) -> Row {
+        assert!(ours > 0 && theirs > 0, "{}: a size was not measured", self.what);
         let [large, small] = [ours, theirs].map(|size| size as f64 / 1024.0);
         let ratio = large / small;
         let [ours, theirs] = [large, small].map(|size| format!("{size:.1} MB"));

@@ -8,6 +8,7 @@ mod daemon_control;
 mod hsm_info;
 mod key_copy;
 mod key_text;
+mod listen_address;
 mod lockout;
 mod output_file;
 mod reason;
@@ -30,6 +31,7 @@ pub(crate) use key_copy::{
     remaining_differences,
 };
 pub(crate) use key_text::length_advice;
+pub(crate) use listen_address::covers;
 pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;

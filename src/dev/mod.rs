@@ -19,6 +19,7 @@ pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
 #[cfg(feature = "service")]
 pub(crate) use sharing::injectors_in;
+pub(crate) use sharing::is_stopped;
 pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 
 use std::fs::{self, File};
@@ -184,7 +185,7 @@ impl DevCluster {
         // pass the handshake below. So do not join if all of this directory's HSMs are stopped. One stopped HSM proves
         // nothing, because its server may be disabled.
         let hsms = hsm_directories(directory)?;
-        if hsms.iter().all(|hsm| sharing::is_stopped(hsm)) {
+        if hsms.iter().all(|hsm| is_stopped(hsm)) {
             return Ok(None);
         }
 
@@ -324,7 +325,8 @@ impl DevCluster {
                 Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
                 Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
             };
-            let running = running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::of_run(hsm, error))?;
+            let running =
+                running.ok_or(DevError::NotRunning)?.map_err(|error| DevError::of_run(hsm, error))?;
             dials.push(dial(running.address, server)?);
             if let Some(socket) = started.sockets.get_mut(position) {
                 *socket = running.address;

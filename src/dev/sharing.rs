@@ -90,7 +90,7 @@ pub(super) fn has_clients(directory: &Path) -> bool {
 
 /// Returns whether it is certain that no program runs the HSM in this directory, because nobody has locked its store.
 /// On a file system without locks, that is never certain.
-pub(super) fn is_stopped(hsm: &Path) -> bool {
+pub(crate) fn is_stopped(hsm: &Path) -> bool {
     // The lock is shared, so that two programs that ask at once do not take each other for the HSM.
     File::open(hsm.join(STORE)).is_ok_and(|store| store.try_lock_shared().is_ok())
 }

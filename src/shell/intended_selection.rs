@@ -11,15 +11,19 @@ const EXIT: &str = SelectionCommand::Exit.name();
 const MAX_PROMPTS: usize = 3;
 
 /// Returns the command that the line is, or that its author has probably meant. `prompt` is the current prompt.
-pub(super) fn intended_selection(line: &str, prompt: &str) -> Option<SelectionCommand> {
+pub(crate) fn intended_selection(line: &str, prompt: &str) -> Option<SelectionCommand> {
+    // In `server$i`, the `$` begins a shell's variable, and does not end a prompt.
+    if line.trim_start().strip_prefix(SERVER).is_some_and(|rest| rest.starts_with('$')) {
+        return Some(SelectionCommand::Server);
+    }
     // A line that is only `server0>` may be an attempt to select server 0, but not if that server is selected already.
     let readings = readings(line.trim_start().strip_prefix(prompt).unwrap_or(line));
     // Once a command's name appears, the rest is its arguments, even if a password among them has a `>`.
     let begins_with_command = |text: &str| split(text).is_some_and(|(word, _)| COMMANDS.get(word).is_some());
     match readings.iter().find(|text| begins_with_command(text)) {
-        Some(text) => selection_in(text),
+        Some(text) => selection_in(text, prompt),
         // The whole line comes last: `server0> exti` means `exit`, but `server> 1` means `server`.
-        None => readings.into_iter().rev().find_map(selection_in),
+        None => readings.into_iter().rev().find_map(|text| selection_in(text, prompt)),
     }
 }
 
@@ -37,24 +41,28 @@ fn readings(line: &str) -> Vec<&str> {
     readings
 }
 
-/// Like [`intended_selection`], for a line without a prompt.
-fn selection_in(line: &str) -> Option<SelectionCommand> {
+/// Like [`intended_selection`], for a line that has no prompt in it.
+fn selection_in(line: &str, prompt: &str) -> Option<SelectionCommand> {
     if is_similar_output(line) {
         return None;
     }
 
+    // If the server at the end of a stray line is selected already, commands go where the line wants them.
+    let stray_server = final_server(line).filter(|(_, number)| prompt != format!("{SERVER}{number}>"));
     let (word, arguments) = split(line)?;
     let (is_server, is_exit) = match COMMANDS.find(word) {
         Ok(command) => {
             // `server -h` only asks for help, and a valid line such as `info server 1` has a meaning of its own.
             let (command, arguments) = COMMANDS.or_help(command, arguments);
-            let has_stray_server = ends_in_server_number(line) && COMMANDS.read(command, arguments).is_err();
+            // A longer word is more likely an argument, as in `shareKey webserver 1`.
+            let has_stray_server = stray_server.is_some_and(|(word, _)| !is_part_of_name(word))
+                && COMMANDS.read(command, arguments).is_err();
             (command.name == SERVER || has_stray_server, command.name == EXIT)
         }
         Err(unknown) => {
             // The error suggests `server` for a typo such as `server1`.
             let is_typo = matches!(unknown, LookupError::Nothing { nearest: Some(SERVER), .. });
-            (is_typo || ends_in_server_number(line), begins_like_exit(line))
+            (is_typo || stray_server.is_some(), begins_like_exit(line))
         }
     };
     if is_server { Some(SelectionCommand::Server) } else { is_exit.then_some(SelectionCommand::Exit) }
@@ -74,11 +82,18 @@ fn is_similar_output(line: &str) -> bool {
         || line.starts_with("Compared: server ")
 }
 
-/// Recognizes a line such as ``2. Run `server 1` ``, but no output such as `Users on server 1(hsm):`.
-fn ends_in_server_number(line: &str) -> bool {
+/// Returns the last two words of a line such as ``2. Run `server 1` ``, but not of output such as
+/// `Users on server 1(hsm):`.
+fn final_server(line: &str) -> Option<(&str, &str)> {
     let mut words = line.trim_end_matches(['`', '\'', '"', ';']).split_whitespace().rev();
-    words.next().is_some_and(|word| word.bytes().all(|byte| byte.is_ascii_digit()))
-        && words.next().is_some_and(|word| word.to_ascii_lowercase().ends_with(SERVER))
+    let number = words.next().filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()))?;
+    let word = words.next().filter(|word| word.to_ascii_lowercase().ends_with(SERVER))?;
+    Some((word, number))
+}
+
+/// Returns whether a word that ends in `server` is a longer name, such as `web_server`.
+fn is_part_of_name(word: &str) -> bool {
+    word.len() > SERVER.len() && protocol::user::is_name(word)
 }
 
 /// Recognizes lines such as `exti`, `3. EXIT` and `exit;listUsers`. Only one typo is allowed, because with two, ordinary

@@ -23,6 +23,7 @@ use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, Outcome};
 
 pub use crate::deprecated::shell::*;
+pub(crate) use intended_selection::intended_selection;
 pub(crate) use masked::redact_for_any_tool;
 pub use misplaced::{Prompt, for_command_line};
 pub(crate) use misplaced::{program_named, way_to_prompt};

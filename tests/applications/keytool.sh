@@ -21,6 +21,13 @@ HSM_PASSWORD=stale_one keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -
 [ "$(grep --count 'HSM_USER and the environment variable HSM_PASSWORD' refused)" -eq 1 ]
 grep stale_one refused && exit 1
 
+# The same goes for a missing configuration or CA certificate.
+sed 's/customerCA\.crt/absent.crt/' "$CLOUDHSM_CONFIG_FILENAME" >without-ca.cfg
+for config in absent.cfg without-ca.cfg; do
+    CLOUDHSM_CONFIG_FILENAME=$config keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -keysize 256 2>refused && exit 1
+    grep 'The provider cannot start: .*absent' refused
+done
+
 keytool "${hsms[@]}" -genkeypair -alias CA -keyalg EC -dname CN=ca -ext bc:c
 keytool "${hsms[@]}" -genkeypair -alias Release -keyalg RSA -keysize 2048 -dname CN=release
 keytool "${hsms[@]}" -genseckey -alias Data -keyalg AES -keysize 256

@@ -27,9 +27,9 @@ pub fn warn_of_line_break(password: &str) {
     }
 }
 
-/// Returns a sentence for each part of a password that was probably not meant to belong to it:
-/// [whitespace](whitespace_notes) at either end, quotation marks around it, and a byte order mark or an option such as
-/// `-env=` at its start.
+/// Returns a sentence for each sign that a password is not what its author meant: [whitespace](whitespace_notes) at
+/// either end, quotation marks around it, a byte order mark or an option such as `-env=` at its start, and the form of
+/// a shell variable.
 #[must_use]
 pub fn password_notes(password: &str) -> Vec<&'static str> {
     let mut notes = whitespace_notes(password);
@@ -46,7 +46,26 @@ pub fn password_notes(password: &str) -> Vec<&'static str> {
              write -env NAME, -file PATH or -fd N.",
         );
     }
+    if resembles_variable(password) {
+        notes.push(
+            "The password resembles a shell variable, but is taken literally. In cloudhsm_mgmt_util, write -env NAME.",
+        );
+    }
     notes
+}
+
+/// Returns whether a password is only `$CAPITALS` or `${NAME}`. Without braces, lower case would match `$ecret123`.
+fn resembles_variable(password: &str) -> bool {
+    let is_name = |name: &str| {
+        name.starts_with(|first: char| !first.is_ascii_digit())
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+    };
+    match password.strip_prefix("${") {
+        Some(rest) => rest.strip_suffix('}').is_some_and(is_name),
+        None => {
+            password.strip_prefix('$').is_some_and(|name| is_name(name) && !name.contains(char::is_lowercase))
+        }
+    }
 }
 
 fn is_quoted(text: &str) -> bool {

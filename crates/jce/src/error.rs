@@ -15,7 +15,7 @@ use protocol::Refusal;
 pub(crate) enum JceError {
     #[error(transparent)]
     Client(client::Error),
-    /// A login was refused, and the password is empty or has whitespace at an end. The text says which.
+    /// A login was refused, and the password is empty or has [notes](files::password_notes). The text says which.
     #[error("{0}. {1}")]
     SuspectPassword(client::Error, String),
     /// HSMs do not accept the value of a key to import. The first field has the reason for the message, and the second
@@ -94,9 +94,9 @@ impl From<InputError> for JceError {
 }
 
 impl JceError {
-    /// Converts the error of a login. If the login was refused, and the password is empty, is in quotation marks or has
-    /// whitespace at an end, the message says so. The note goes into the exception because few applications read the
-    /// provider's log.
+    /// Converts the error of a login. If the login was refused, and the password is empty or has
+    /// [notes](files::password_notes), the message says so. That goes into the exception because few applications read
+    /// the provider's log.
     pub(crate) fn of_login(error: client::Error, password: &str) -> Self {
         let notes = if password.is_empty() {
             vec!["The password is empty."]

@@ -17,7 +17,7 @@ static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
 /// Decodes a request, and executes it.
 pub(crate) fn handle(request: &[u8]) -> Result<JceResponse, JceError> {
     match ciborium::from_reader(request)? {
-        JceRequest::Open(source) => open(source),
+        JceRequest::Open(source) => open(source).inspect_err(log_configuration_error),
         JceRequest::Call(number, operation) => {
             let cluster = clusters().get(&number).cloned().ok_or(JceError::Closed)?;
             cluster.execute(*operation)
@@ -48,6 +48,14 @@ fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
         allows_clear_extraction: cluster_config.allows_clear_key_extraction(),
         allows_ecdh_without_kdf: cluster_config.derives_bare(),
     })
+}
+
+/// If the JDK loads the provider, as for `keytool`, it hides the exception, and only the log remains. An HSM that cannot
+/// be reached has been logged already.
+fn log_configuration_error(error: &JceError) {
+    if matches!(error, JceError::Setup(_) | JceError::NoCluster) {
+        embedding::log::or_standard_error(|| tracing::warn!("The provider cannot start: {error}"));
+    }
 }
 
 fn clusters() -> MutexGuard<'static, BTreeMap<u64, Arc<JceCluster>>> {

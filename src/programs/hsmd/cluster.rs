@@ -13,7 +13,7 @@ use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
 use hsmd::provisioning::pki::CaChoice;
 use hsmd::provisioning::placement;
-use hsmd::provisioning::roster::{self, NewMember};
+use hsmd::provisioning::roster::{self, NewMember, RosterError};
 use hsmd::storage::settings::HashCost;
 
 use super::error::HsmdError;
@@ -21,6 +21,7 @@ use super::output::report;
 
 use super::next::{self, Users};
 use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathArgument};
+use super::rescue::may_need_rescue;
 use super::taken_address::{has_taken_address, retry_when_free, wait_for_addresses_of};
 use super::{backup, ignore_signals, print, warn_of};
 use crate::dev::{TypeArguments, temporary_sockets};
@@ -196,7 +197,13 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             new.donor = member;
             next::print_member_steps(&roster::add(&dir.path, &new)?)
         }
-        Command::RemoveMember { dir, name } => next::print_removal_steps(&roster::remove(&dir.path, &name)?),
+        Command::RemoveMember { dir, name } => match roster::remove(&dir.path, &name) {
+            // The library's error also explains the rescue of a store that is gone.
+            Err(RosterError::Running(hsm)) if !may_need_rescue(&dir.path, &[]) => {
+                Err(HsmdError::MemberRunning(hsm))
+            }
+            result => next::print_removal_steps(&result?),
+        },
     }
 }
 

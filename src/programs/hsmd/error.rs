@@ -70,6 +70,8 @@ pub(super) enum HsmdError {
          Then end that process"
     )]
     LockedStoreAdvice,
+    #[error("{}: this HSM is running; stop it before you remove it", .0.display())]
+    MemberRunning(PathBuf),
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
     #[error("not started: {}", .0.join(", "))]

@@ -16,6 +16,7 @@ mod next;
 mod output;
 mod path_argument;
 mod rejections;
+mod rescue;
 mod restore;
 mod running;
 mod script;

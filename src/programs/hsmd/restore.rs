@@ -12,7 +12,8 @@ use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 use super::error::HsmdError;
 use super::next;
 use super::path_argument::check_new_path;
-use super::taken_address::{is_free, may_have_running_hsm, retry_when_free};
+use super::rescue::may_need_rescue;
+use super::taken_address::retry_when_free;
 use super::{backup, clone_options, ignore_signals, warn_of};
 use crate::common::{RESCUE_FIRST, stop_command};
 
@@ -112,8 +113,8 @@ impl RestoreArguments {
         }
 
         // The settings in the directory may have been replaced, too, so the backup's addresses count as well.
-        let may_run = may_have_running_hsm(&self.dir) || !addresses_of(backup).all(is_free);
-        let rescue = if may_run { format!("{RESCUE_FIRST}.\n") } else { String::new() };
+        let is_in_doubt = may_need_rescue(&self.dir, &Vec::from_iter(addresses_of(backup)));
+        let rescue = if is_in_doubt { format!("{RESCUE_FIRST}.\n") } else { String::new() };
         HsmdError::ClusterInTheWay {
             dir: self.dir.clone(),
             rescue,

@@ -13,7 +13,6 @@ use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_se
 use tokio::net::TcpSocket;
 
 use super::output::report;
-use super::running::is_locked;
 use crate::common::RESCUE_FIRST;
 
 /// The advice for an address that stays taken.
@@ -53,16 +52,6 @@ pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
             names.join(", ")
         ));
     }
-}
-
-/// Returns `false` only if every HSM of a directory is known to be stopped, and to have a free address.
-pub(super) fn may_have_running_hsm(dir: &Path) -> bool {
-    let is_stopped = |hsm: &PathBuf| {
-        matches!(is_served(hsm), Ok(false))
-            && !is_locked(hsm)
-            && read_settings(hsm).is_ok_and(|settings| is_free(settings.listen))
-    };
-    !hsm_directories(dir).is_ok_and(|hsms| hsms.iter().all(is_stopped))
 }
 
 pub(super) fn is_address_taken(hsm: &Path) -> bool {

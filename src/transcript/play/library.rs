@@ -129,6 +129,11 @@ pub(super) fn record_with(
         let mut recorder =
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
         recorder.stop_rule = stop_rule.for_session(testbed);
+        // As for a pipe, an author who gives `--on-error` has chosen what follows a failure.
+        recorder.guards_selection = stop_rule == StopRule::OnRequest
+            && section.target.0 == Tool::Console
+            && testbed.is_lasting()
+            && testbed.arguments().on_error.is_none();
         if !body.is_empty() && !journal.log().has_stopped {
             // The banner is left out, unless the body begins with a directive that injects a fault. There, the banner
             // above the directive tells `replay` to connect first, and only then to inject the fault.

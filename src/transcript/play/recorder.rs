@@ -9,17 +9,18 @@ use std::io::{self, Read, Sink};
 use std::mem;
 use std::rc::Rc;
 
+use crate::cmu::SelectionCommand;
 use crate::console::{
     Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, redact_complete_line, report,
 };
 use crate::outcome::Outcome;
-use crate::shell::Tool;
+use crate::shell::{Tool, intended_selection};
 use crate::testbed::Directive;
 use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::FindingKind;
-use crate::transcript::journal::{Command, Journal, Mark};
-use crate::transcript::line::{LineKind, is_command_input, is_deletion, redacted};
+use crate::transcript::journal::{Command, Journal, Log, Mark};
+use crate::transcript::line::{LineKind, is_command_input, is_deletion, prompt_of, redacted};
 use protocol::Secret;
 
 /// Wraps a [`Script`], and records each line of input behind the prompt that took it.
@@ -36,6 +37,10 @@ pub(crate) struct Recorder<'a> {
     /// The numbers of the file's lines that begin a deletion of a key or a user.
     deletions: HashSet<usize>,
     pub(super) stop_rule: StopRule,
+    /// Whether the recording stops before a deletion that follows a failed `server` or `exit`.
+    pub(super) guards_selection: bool,
+    /// The number of the last line that was meant to choose the servers that commands go to.
+    last_selection: Option<usize>,
     /// The number of lines that the script has read.
     lines_read: Rc<RefCell<usize>>,
     /// The number of lines that have been recorded or reported as unplayed.
@@ -96,6 +101,8 @@ impl<'a> Recorder<'a> {
             offset,
             deletions,
             stop_rule: StopRule::Never,
+            guards_selection: false,
+            last_selection: None,
             lines_read,
             lines_recorded: 0,
             postponed: Vec::new(),
@@ -218,7 +225,42 @@ impl<'a> Recorder<'a> {
         if is_deletion && stops_before_deletion(&self.journal, self.stop_rule, number) {
             return Input::Ended;
         }
+        if is_deletion && let Some(failed) = self.failed_selection() {
+            stop_before(&mut self.journal.log(), number, FindingKind::DeletionBelowFailure(failed));
+            return Input::Ended;
+        }
+
+        if let Input::Given(line) = &input {
+            self.note_selection(number, prompt, line);
+        } else if let Some(rejected) = self.script.rejected_line() {
+            self.note_selection(number, prompt, rejected.expose());
+        }
         input
+    }
+
+    fn note_selection(&mut self, number: usize, prompt: &str, line: &str) {
+        if !self.guards_selection {
+            return;
+        }
+        let is_global_mode = prompt == prompt_of(self.tool);
+        match intended_selection(line, prompt) {
+            // In global mode, `exit` fails, but still ends the lines that were meant for one server.
+            Some(SelectionCommand::Exit) if is_global_mode && self.tool.accepts(line) => {
+                self.last_selection = None
+            }
+            // A misspelt `exit` does no harm there, because commands already go to all servers.
+            Some(SelectionCommand::Exit) if is_global_mode => {}
+            Some(SelectionCommand::Exit | SelectionCommand::Server) => self.last_selection = Some(number),
+            None => {}
+        }
+    }
+
+    /// Returns the number of the last selection's line, unless that line has succeeded.
+    fn failed_selection(&self) -> Option<usize> {
+        let number = self.last_selection?;
+        let log = self.journal.log();
+        let command = log.commands.iter().rfind(|command| command.number == number);
+        (!command.is_some_and(|command| command.result.outcome.is_success())).then_some(number)
     }
 
     /// Returns the input, or ends it if a directive has failed, or the recording has stopped before one. Call this
@@ -270,9 +312,13 @@ fn stops_before_deletion(journal: &Journal, rule: StopRule, number: usize) -> bo
     };
 
     let Some(reason) = reason else { return false };
+    stop_before(&mut log, number, reason);
+    true
+}
+
+fn stop_before(log: &mut Log, number: usize, reason: FindingKind) {
     log.findings.extend([reason.at(number), FindingKind::Stopped.at(number)]);
     log.has_stopped = true;
-    true
 }
 
 /// Returns the text by which a report quotes a line that was not played. A command is quoted without its password. Any

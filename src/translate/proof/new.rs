@@ -10,6 +10,7 @@ use tempfile::NamedTempFile;
 
 use super::preparation::PreparedCluster;
 use super::{ProofError, SCRATCH};
+use crate::executable;
 use crate::shell::Tool;
 use crate::testbed::Site;
 use crate::translate::line::quoted;
@@ -17,7 +18,6 @@ use crate::translate::output::call;
 use crate::translate::source::Session;
 use crate::translate::state::Origin;
 use crate::translate::variable::is_identifier;
-use crate::executable;
 use crate::translate::{Translated, Translation};
 
 /// Runs the translation of a session. Returns one result for each new line except `quit`: the error message, or `None`

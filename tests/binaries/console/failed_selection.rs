@@ -69,6 +69,11 @@ fn text_around_a_server_command_holds_back_a_deletion() {
         "2. Run `server 1`",
         "exit server 1",
         "listUsers; server 1",
+        "listUsers;server 1",
+        "server$i",
+        "server${number}",
+        "use-server 1",
+        "echo \"Now on server 1\"",
     ] {
         let log = pipe(&cluster, &[], &format!("{failed}\ndeleteUser CU bob")).with_code(1).stderr;
         assert!(log.contains(REFUSAL), "{failed}: {log}");
@@ -167,6 +172,8 @@ fn changes_go_on_if_the_script_says_where_or_that_they_should() {
         (&[], "server 0\nServer is in 'E2' mode...\ny\nhelp exit\nexit -h\nserver0>listUsers", 1),
         (&[], "server 0\nserver0>\nserver0> y\nnext\nDid you mean exit?\nserver0>info server 1", 1),
         (&[], "server 0\nexti\nexit", 2),
+        (&[], "shareKey webserver 1\nshareKey web_server 1", 2),
+        (&[], "server 1\necho \"Now on server 1\"", 1),
         (&["--on-error", "continue"], "server 0\nexti", 1),
     ]
     .into_iter()
@@ -205,4 +212,51 @@ fn a_recording_can_show_the_error_and_the_change() {
         play("record", "script.txt", "loginHSM CO admin -env ADMIN\nserver 7\ncloseSessions CU bob\n");
     assert!(recorded.contains("closeSessions success"), "{recorded}");
     play("check", "shown.transcript", &recorded);
+}
+
+/// Each case deletes a user of its own, once by `record` and once in a pipe, which is the control.
+#[test]
+fn record_stops_before_each_deletion_that_a_pipe_refuses() {
+    let cluster = Cluster::populated(2);
+    let too_long = format!("server 1 {}", "x".repeat(100_000));
+    let cases = [
+        (&[][..], "server 1 # the clone", 2),
+        (&[], "server1\nlistUsers", 2),
+        (&[], "server 0\nserver 7", 2),
+        (&[], "server 0\nexti", 2),
+        (&[], "server 7\nexti", 2),
+        (&[], &too_long, 2),
+        (&[], "server 7\nserver 1", 1),
+        (&[], "server 7\nexit", 0),
+        (&[], "exti\nxyzzy\ninfo server 7", 0),
+        (&["--on-error", "continue"], "server 7", 0),
+    ];
+    for (index, (options, lines, copies)) in cases.into_iter().enumerate() {
+        let [piped, recorded] = ["piped", "recorded"].map(|way| format!("{way}{index}"));
+        pipe(
+            &cluster,
+            &["--yes"],
+            &format!("createUser CU {piped} secret123\ncreateUser CU {recorded} secret123"),
+        );
+
+        pipe(&cluster, options, &format!("{lines}\ndeleteUser CU {piped}"));
+        let mut record = console(&["record", "--config", utf8(&cluster.config())]);
+        let script = format!("loginHSM CO admin -env ADMIN\n{lines}\ndeleteUser CU {recorded}\n");
+        let ended = run(record.args(options).env("ADMIN", PASSWORD), &script);
+
+        assert_eq!([&piped, &recorded].map(|user| copies_of(&cluster, user)), [copies; 2], "case {index}");
+        if copies == 2 {
+            let ended = ended.with_code(1);
+            assert!(ended.stderr.contains("this deletion did not run, because line"), "{}", ended.stderr);
+            assert!(!ended.stdout.contains("deleteUser"), "{}", ended.stdout);
+        }
+    }
+}
+
+#[test]
+fn record_goes_on_after_a_failed_selection_on_a_test_cluster() {
+    let script =
+        "#! setup createUser CU bob password1\nloginHSM CO admin password1\nserver 7\ndeleteUser CU bob\n";
+    let recorded = run(&mut console(&["record", "--dev", "1"]), script).with_code(0).stdout;
+    assert!(recorded.contains("deleteUser success"), "{recorded}");
 }

@@ -90,6 +90,19 @@ fn quotation_marks_are_part_of_a_password_and_are_reported() {
     assert!(cluster.play(&format!("loginHSM CO admin '{CO_PASSWORD}'\n")).with_code(1).stderr.contains(note));
 }
 
+#[test]
+fn a_shell_variable_becomes_the_password_and_is_reported() {
+    for (password, warnings) in
+        [("$ADMIN_PASSWORD", 1), ("${admin_pw}", 1), ("$ecret123", 0), ("$12345678", 0), ("x$ADMIN_PW", 0)]
+    {
+        let script = format!("loginHSM PRECO admin password\nchangePswd PRECO admin {password}\ny\n");
+        let log = run(&mut console(&["--dev", "1"]), &script).with_code(0).stderr;
+        let note =
+            "resembles a shell variable, but is taken literally. In cloudhsm_mgmt_util, write -env NAME.";
+        assert_eq!(log.matches(note).count(), warnings, "{password}: {log}");
+    }
+}
+
 const LIKE_AN_OPTION: &str = "The secret resembles an option such as -env=NAME, but is taken literally. \
     In cloudhsm_mgmt_util, write -env NAME, -file PATH or -fd N.";
 

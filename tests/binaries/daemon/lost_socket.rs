@@ -130,11 +130,13 @@ fn advice_to_stop_a_cluster_first_names_the_loss_and_the_rescue() {
 }
 
 #[test]
-fn restore_names_the_rescue_only_if_an_hsm_may_be_running() {
+fn restore_names_the_rescue_only_if_an_hsm_may_run_without_its_store() {
     let cluster = Cluster::new(2);
     for (step, may_run) in [
         ("hsmd backup cluster FILE", false),
-        ("hsmd start cluster/hsm1", true),
+        ("hsmd start cluster/hsm1", false),
+        ("hsmd start cluster", false),
+        ("cp -a cluster/hsm1/hsm.redb new; mv new cluster/hsm1/hsm.redb", true),
         ("hsmd stop cluster", false),
         (
             "cp -a cluster snapshot; hsmd start snapshot/hsm1; sed -i /listen/s/127/192/ cluster/*/hsmd.json",
@@ -163,4 +165,38 @@ fn restore_names_the_rescue_if_only_the_lock_shows_that_an_hsm_runs() {
     let log = beside(&cluster, "hsmd restore cluster FILE").with_code(1).stderr;
 
     assert!(between(&log, "not restored", "stop it").contains("rescue"), "{log}");
+}
+
+#[test]
+fn the_rescue_is_named_once_any_store_has_been_replaced_or_overwritten() {
+    for damage in [
+        "cp -a snapshot/hsm0/hsm.redb new; mv new cluster/hsm0/hsm.redb",
+        "cp -a snapshot/hsm0/hsm.redb cluster/hsm0",
+    ] {
+        let cluster = Cluster::activated(2);
+        beside(&cluster, "cp -a cluster snapshot; hsmd backup cluster FILE").with_code(0);
+        let _daemon = cluster.run();
+        cluster
+            .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n"))
+            .with_code(0);
+
+        for (step, is_in_doubt) in [("true", false), (damage, true)] {
+            beside(&cluster, step).with_code(0);
+            for command in ["hsmd cluster remove-member cluster hsm1", "hsmd restore cluster FILE"] {
+                let log = beside(&cluster, command).with_code(1).stderr;
+                assert!(log.contains("stop it"), "{log}");
+                assert_eq!(log.contains("rescue"), is_in_doubt, "{step}: {log}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_member_that_runs_without_its_socket_is_not_removed() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+    let log = beside(&cluster, "rm cluster/hsm1/control.sock; hsmd cluster remove-member cluster hsm1")
+        .with_code(1)
+        .stderr;
+    assert!(log.contains("this HSM is running"), "{log}");
 }

@@ -43,12 +43,42 @@ fn a_related_cluster_at_the_same_addresses_gets_one_warning() {
 
     let list = "cloudhsm_mgmt_util CONFIG -c listUsers";
     assert_ne!(log_of(&format!("rm -r failed-over/hsm0; {list}"), "failed-over"), "");
-    assert_eq!(log_of(&format!("rm failed-over/hsm1/manufacturerRoot.crt; {list}"), "failed-over"), "");
+    // Now the directory does not tell which cluster it has, but still that it is not running.
+    let log = log_of(&format!("rm failed-over/hsm1/manufacturerRoot.crt; {list}"), "failed-over");
+    assert!(log.contains("does not run from") && !log.contains("is not an HSM of"), "{log}");
     // These servers are not at the addresses of the directory's HSMs, so somebody has chosen them.
     assert_eq!(
         log_of(&format!("hsmd cluster clone cluster --dir dr; cp cluster/*.cfg dr; {list}"), "dr"),
         ""
     );
+}
+
+#[test]
+fn a_stopped_copy_that_leads_to_its_original_gets_a_warning() {
+    let cluster = Cluster::activated(2);
+    let log_of = |script: &str| beside(&cluster, script).with_code(0).stderr;
+    let tools = |name: &str| {
+        format!("key_mgmt_util {name} singlecmd listUsers; cloudhsm_mgmt_util {name} -c listUsers")
+    };
+    log_of("cp -a cluster copy; hsmd start cluster");
+
+    let log = log_of(&tools("copy"));
+    assert_eq!(log.matches("commands go to its original").count(), 2, "{log}");
+    assert_eq!(log_of(&tools("cluster")), "");
+    assert_eq!(log_of(&format!("mv cluster moved; {}; mv moved cluster", tools("moved"))), "");
+    assert_eq!(log_of(&format!("hsmd cluster bundle cluster bundle; {}", tools("bundle"))), "");
+
+    let log = log_of(&format!("hsmd stop cluster/hsm0; hsmd start copy/hsm0; {}", tools("copy")));
+    assert_eq!(log.matches("warning: server 1(").count(), 2, "{log}");
+    log_of("hsmd stop cluster; hsmd start copy");
+    assert_eq!(log_of(&tools("copy")), "");
+    assert_eq!(
+        log_of(&format!("rm copy/*/control.sock; {}", tools("copy"))),
+        "",
+        "the locks show that it runs"
+    );
+    // Without their sockets, the daemons end only when their stores are gone.
+    log_of("rm -r copy");
 }
 
 #[test]
