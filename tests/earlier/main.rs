@@ -15,6 +15,9 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use hsmd::provisioning::backup::{Backup, key_file};
+use hsmd::storage::store::Store;
+use protocol::key::KeyHandle;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use testutils::cluster::{listed_users, unused_net};
@@ -27,7 +30,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 44] = [
+const RELEASES: [&str; 46] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -88,6 +91,9 @@ const RELEASES: [&str; 44] = [
     // 1.14.0
     "4026803",
     "4026803-killed",
+    // 1.14.3, whose histories name operations.
+    "2fb7fbe",
+    "2fb7fbe-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
@@ -318,6 +324,25 @@ fn assert_backups_are_restored(releases: &[&str]) {
             stop(daemon);
         }
     }
+}
+
+/// The backup has the history as that release encoded it, and the store has the events from which this release derives
+/// it. If the two differed, HSMs of the two releases would not recognize each other's operations.
+#[test]
+fn the_operations_in_a_history_keep_their_encoding() {
+    let fixture = Fixture::of("2fb7fbe");
+    let history = |hsm: &hsm::Hsm| hsm.offer(&[KeyHandle(6)]).remove(0).past;
+    let backup = fixture.path("data/stopped.backup");
+    let encoded = history(&Backup::read(&backup, &key_file(&backup)).unwrap().hsm);
+    assert_eq!(
+        (encoded.changes, encoded.versions.len()),
+        (2, 4),
+        "each change has a version and an operation"
+    );
+
+    let (_, replayed) = Store::open_to_read(&fixture.path("cluster/hsm0/hsm.redb")).unwrap();
+
+    assert_eq!(history(&replayed), encoded);
 }
 
 #[test]
