@@ -205,6 +205,20 @@ fn a_revocation_is_not_hidden_by_an_equal_version_that_was_covered() {
 }
 
 #[test]
+fn an_overwritten_label_on_one_member_withdraws_no_later_share() {
+    let mut key = SharedKey::new();
+    key.run(&[0], Label(1));
+    key.run(&[1, 2], Label(2));
+    key.run(ALL, Label(3));
+    key.run(&[1], Share("carol"));
+    key.run(ALL, Label(4));
+    key.cluster.exchange(2, 1).unwrap();
+    key.cluster.exchange(1, 2).unwrap();
+    key.run(&[1, 2], Share("bob"));
+    assert_eq!(key.settle(), ["bob", "carol"]);
+}
+
+#[test]
 fn commands_without_effect_do_not_push_out_the_records_of_changes() {
     let mut key = SharedKey::new();
     key.run(&[1], Share("bob"));

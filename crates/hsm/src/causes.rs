@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::mem;
 
 use super::hash::sha256_of;
-use super::{CopiedKey, History, KeyState, OfferedKey, Version};
+use super::{CopiedKey, History, Key, KeyState, OfferedKey, Version};
 use protocol::message::OperationId;
 
 /// The number of records of each [`Effect`] that a key's history keeps, in addition to its versions.
@@ -42,13 +42,38 @@ struct Record {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Effect {
     /// The operation has made the [`Step`] with this hash.
-    Made([u8; 4]),
+    Made([u8; 4], Access),
     /// The operation has changed nothing, as when a key is shared with the same user again. The record has the first
     /// bytes of the key's state, and counts only while the key has that state.
     ///
     /// If the HSM changes the key itself, it updates the record. If replication replaces the key, it does not, because
     /// the other HSM may have missed the operation.
     Unchanged([u8; 4]),
+}
+
+/// Whether a step has withdrawn one of the key's shares, or its trust.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Access {
+    Kept,
+    Revoked,
+}
+
+impl Access {
+    pub(super) fn between(before: &Key, after: &Key) -> Self {
+        let keeps_trust = after.attributes.trusted || !before.attributes.trusted;
+        if keeps_trust && after.shared_with.is_superset(&before.shared_with) {
+            Self::Kept
+        } else {
+            Self::Revoked
+        }
+    }
+}
+
+/// An operation that has made a version.
+struct Cause {
+    operation: OperationHash,
+    from: Version,
+    access: Access,
 }
 
 impl OperationHash {
@@ -61,7 +86,7 @@ impl OfferedKey<CopiedKey> {
     /// Returns the operations that have made this key's changes since the last version that `other` has had too, if
     /// `other` has applied all of those operations. Returns `None` otherwise, or if the cause of a change is unknown.
     pub(super) fn operations_covered_by(&self, other: &Self) -> Option<BTreeSet<OperationHash>> {
-        if self.has_change_hidden_from(other) {
+        if self.has_revocation_hidden_from(other) {
             return None;
         }
 
@@ -75,27 +100,28 @@ impl OfferedKey<CopiedKey> {
             if causes.is_empty() {
                 return None;
             }
-            for (operation, earlier_version) in causes {
-                operations.insert(operation);
-                to_explain.insert(earlier_version);
+            for cause in causes {
+                operations.insert(cause.operation);
+                to_explain.insert(cause.from);
             }
         }
         operations.iter().all(|operation| other.has_applied(*operation)).then_some(operations)
     }
 
-    /// Returns whether this key has a change that `other` has missed, although a common version suggests otherwise.
+    /// Returns whether this key has a revocation that `other` has missed, although a common version suggests otherwise.
     ///
     /// Suppose that two HSMs reach the same version, one by a grant and a revocation, and one by two new labels. A third
     /// HSM that has the grant and the labels covers that version, and adds it to its history. But it has never seen the
     /// revocation, and must not win over the HSM that has made it.
-    pub(super) fn has_change_hidden_from(&self, other: &Self) -> bool {
+    pub(super) fn has_revocation_hidden_from(&self, other: &Self) -> bool {
+        let is_missed_revocation =
+            |cause: &Cause| cause.access == Access::Revoked && !other.has_applied(cause.operation);
         let is_missed = |version: &Version| {
-            !other.has_had(*version)
-                && self.past.causes_of(*version).iter().any(|(operation, _)| !other.has_applied(*operation))
+            self.past.causes_of(*version).iter().any(is_missed_revocation) && !other.has_had(*version)
         };
         // Only a merge makes a new version without changing the state.
         let is_covering_merge = |version: Version| {
-            other.past.causes_of(version).iter().any(|(_, from)| from.state == version.state)
+            other.past.causes_of(version).iter().any(|cause| cause.from.state == version.state)
         };
         let Some(missed) = self.all_versions().filter(is_missed).min() else { return false };
         other.all_versions().filter(|version| version.changes > missed.changes).any(is_covering_merge)
@@ -115,7 +141,7 @@ impl OfferedKey<CopiedKey> {
 
     fn has_applied(&self, operation: OperationHash) -> bool {
         self.past.records().filter(|record| record.operation == operation).any(|record| match record.effect {
-            Effect::Made(_) => true,
+            Effect::Made(..) => true,
             Effect::Unchanged(_) => record.effect == Effect::unchanged(self.version.state),
         })
     }
@@ -123,8 +149,12 @@ impl OfferedKey<CopiedKey> {
 
 impl History {
     /// Records that an operation has made a step, or has left the key unchanged.
-    pub(super) fn record_operation(&mut self, operation: OperationHash, step: Step) {
-        let effect = if step.from == step.to { Effect::unchanged(step.to.state) } else { Effect::made(step) };
+    pub(super) fn record_operation(&mut self, operation: OperationHash, step: Step, access: Access) {
+        let effect = if step.from == step.to {
+            Effect::unchanged(step.to.state)
+        } else {
+            Effect::Made(step.hash(), access)
+        };
         self.add(Record { operation, changes: step.to.changes, effect }.entry());
     }
 
@@ -151,14 +181,15 @@ impl History {
         }
     }
 
-    /// Returns the operations that are known to have made a version, each with the version that it started from. There
-    /// can be several, for example if two HSMs have reached the same version in different ways.
-    fn causes_of(&self, version: Version) -> Vec<(OperationHash, Version)> {
+    /// Returns the known causes of a version. There can be several, for example if two HSMs have reached the same version
+    /// in different ways.
+    fn causes_of(&self, version: Version) -> Vec<Cause> {
         let cause = |record: Record| {
-            let mut earlier = self.versions.iter().rev().filter(|from| from.changes < version.changes);
-            let from =
-                earlier.find(|from| record.effect == Effect::made(Step { from: **from, to: version }))?;
-            Some((record.operation, *from))
+            let Effect::Made(step_hash, access) = record.effect else { return None };
+            let mut earlier =
+                self.versions.iter().rev().copied().filter(|from| from.changes < version.changes);
+            let from = earlier.find(|from| Step { from: *from, to: version }.hash() == step_hash)?;
+            Some(Cause { operation: record.operation, from, access })
         };
         self.records().filter(|record| record.changes == version.changes).filter_map(cause).collect()
     }
@@ -173,11 +204,13 @@ pub(super) fn is_operation_record(entry: &Version) -> bool {
     Record::of(entry).is_some()
 }
 
-impl Effect {
-    fn made(Step { from, to }: Step) -> Self {
-        Self::Made(short_hash(&(from, to)))
+impl Step {
+    fn hash(self) -> [u8; 4] {
+        short_hash(&(self.from, self.to))
     }
+}
 
+impl Effect {
     fn unchanged(KeyState([a, b, c, d, ..]): KeyState) -> Self {
         Self::Unchanged([a, b, c, d])
     }
@@ -191,7 +224,8 @@ impl Record {
     /// So unlike a timestamp, the entry has the true count.
     fn entry(self) -> Version {
         let (tag, detail) = match self.effect {
-            Effect::Made(step) => (MADE, step),
+            Effect::Made(step, Access::Kept) => (MADE, step),
+            Effect::Made(step, Access::Revoked) => (REVOKED, step),
             Effect::Unchanged(state) => (UNCHANGED, state),
         };
         let mut state = [0; 16];
@@ -205,7 +239,8 @@ impl Record {
     fn of(entry: &Version) -> Option<Self> {
         let (tag, rest) = entry.state.0.split_first_chunk()?;
         let effect = match *tag {
-            MADE => Effect::Made(*rest.first_chunk()?),
+            MADE => Effect::Made(*rest.first_chunk()?, Access::Kept),
+            REVOKED => Effect::Made(*rest.first_chunk()?, Access::Revoked),
             UNCHANGED => Effect::Unchanged(*rest.first_chunk()?),
             _ => return None,
         };
@@ -216,6 +251,7 @@ impl Record {
 // The tags of the records. With their high values, a record sorts after the versions that have its change count.
 const MADE: [u8; 6] = [0xff, 0xff, 0xff, 0xff, 0xff, 1];
 const UNCHANGED: [u8; 6] = [0xff, 0xff, 0xff, 0xff, 0xff, 2];
+const REVOKED: [u8; 6] = [0xff, 0xff, 0xff, 0xff, 0xff, 3];
 
 /// Returns the first bytes of a value's hash. Encoding the values of this module cannot fail.
 fn short_hash<const N: usize>(value: &impl serde::Serialize) -> [u8; N] {

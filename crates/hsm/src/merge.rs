@@ -8,20 +8,20 @@
 
 use std::collections::BTreeSet;
 
-use super::causes::{OperationHash, Step, is_operation_record};
+use super::causes::{Access, OperationHash, Step, is_operation_record};
 use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
 
 impl Hsm {
     /// Returns the version to accept for an offer whose history has this HSM's version. That is the offer itself, unless
-    /// this HSM has reached its version by a change that the offer has missed.
+    /// this HSM has reached its version by a revocation that the offer has missed.
     pub(super) fn successor_of_own(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let is_concurrent = self.offer(&[theirs.handle]).pop().is_some_and(|own| {
             own.key.is_some()
                 && theirs.key.is_some()
                 && own.version.state != theirs.version.state
-                && own.has_change_hidden_from(&theirs)
+                && own.has_revocation_hidden_from(&theirs)
         });
-        if is_concurrent { self.merged(theirs) } else { Some(theirs) }
+        if is_concurrent { self.merged(theirs.clone()).or(Some(theirs)) } else { Some(theirs) }
     }
 
     /// Merges the version that another HSM offers with this HSM's version. Returns `None` if the two are different keys
@@ -48,7 +48,7 @@ impl Hsm {
                 // that version, so record the covered operations as the causes of the step from the winner's version.
                 let step = Step { from: winner.version, to: Version { changes, ..winner.version } };
                 for operation in operations {
-                    past.record_operation(operation, step);
+                    past.record_operation(operation, step, Access::Kept);
                 }
                 (winner.key.clone(), winner.version.state)
             }

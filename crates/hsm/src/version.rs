@@ -16,7 +16,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::causes::{OperationHash, Step, is_operation_record};
+use super::causes::{Access, OperationHash, Step, is_operation_record};
 use super::hash::sha256_of;
 use super::timestamp::Fate;
 use super::{Hsm, Key, UserName};
@@ -83,6 +83,7 @@ struct KeyStep {
     handle: KeyHandle,
     fingerprint: [u8; 32],
     step: Step,
+    access: Access,
 }
 
 /// The number of versions that a key remembers, including its first. If another HSM's version is so old that the
@@ -167,10 +168,14 @@ impl Histories {
     /// If the operation has changed only one key, it also becomes that key's [`History::operation`]. If the client
     /// retries the operation on an HSM that received the change by replication, that HSM can then replay the reply.
     pub(super) fn attribute_to(&mut self, operation: OperationId) {
-        for KeyStep { handle, fingerprint, step } in &self.steps {
+        for KeyStep { handle, fingerprint, step, access } in &self.steps {
             // A key without a history has never changed. It can cover no other version, so it needs no record.
             if let Some(past) = self.of.get_mut(handle) {
-                Arc::make_mut(past).record_operation(OperationHash::new(operation, *fingerprint), *step);
+                Arc::make_mut(past).record_operation(
+                    OperationHash::new(operation, *fingerprint),
+                    *step,
+                    *access,
+                );
             }
         }
         if let [handle] = *self.touched.as_slice()
@@ -196,10 +201,12 @@ impl Histories {
 impl Hsm {
     /// Runs `apply`, which may change the keys with these handles, and adds a version to each key that it changed.
     pub(super) fn track_changes(&mut self, handles: &[KeyHandle], apply: impl FnOnce(&mut Self)) {
-        let before: Vec<_> =
-            handles.iter().filter_map(|handle| Some((*handle, self.version(*handle)?))).collect();
+        let before = |handle: &KeyHandle| {
+            Some((*handle, self.version(*handle)?, self.keys.token(*handle).ok().cloned()))
+        };
+        let before: Vec<_> = handles.iter().filter_map(before).collect();
         apply(self);
-        for (handle, from) in before {
+        for (handle, from, key_before) in before {
             let state = self.state(handle).unwrap_or(KeyState::DELETED);
             let mut step = Step { from, to: from };
             if state != from.state {
@@ -207,10 +214,14 @@ impl Hsm {
                 self.histories.record_change(handle, step);
             }
             // A deletion and a restoration are ordered by their timestamps, and so get no record of their operation.
-            if let Ok(key) = self.keys.token(handle)
-                && from.state != KeyState::DELETED
-            {
-                self.histories.steps.push(KeyStep { handle, fingerprint: key.material.fingerprint, step });
+            if let (Some(key_before), Ok(key)) = (key_before, self.keys.token(handle)) {
+                let access = Access::between(&key_before, key);
+                self.histories.steps.push(KeyStep {
+                    handle,
+                    fingerprint: key.material.fingerprint,
+                    step,
+                    access,
+                });
             }
         }
     }

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::copying::copy_users;
-use super::steps::{Steps, current_user};
+use super::steps::Steps;
 use super::{FailedCommand, Session};
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::compare::format_servers;
+use client::cluster::ServerError;
+use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyClass, KeyHandle, ReadAttributes};
 use protocol::user::{ListUsers, UserRow, UserType};
 
@@ -77,8 +79,11 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
             servers => format!("Key {handle} is shared with user {user} on {}", format_servers(servers)),
         });
     }
+    let lacks_key = |number: usize| {
+        session.tally.latest_failure(number) == Some(&ServerError::Refused(Refusal::InvalidHandle))
+    };
     let unknown: Vec<usize> =
-        scope.into_iter().filter(|number| current_user(session, *number).is_none()).collect();
+        scope.into_iter().filter(|number| !responding.contains(number) && !lacks_key(*number)).collect();
     if !unknown.is_empty() {
         lines
             .push(format!("The key may be shared on {}, which could not be asked", format_servers(&unknown)));

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::members::{format_address, session_config};
 use crate::cmu::Session;
 use crate::cmu::compare::format_servers;
-use client::cluster::{Peers, peers};
+use client::cluster::{Peers, Server, peers};
 
 /// The widest line of the note, in columns. A line with a longer list of servers gets a shorter wording.
 const MAX_WIDTH: usize = 100;
@@ -45,7 +45,7 @@ pub(in crate::cmu) fn note_after_copy(
     let Peers { mut listed, unlisted } =
         session.without_fault_count(async |cluster| peers(cluster, &config, destination).await);
     // If the request has failed, the lists are empty, which must not be remembered as a cluster of one HSM.
-    if !session.server(destination).is_some_and(|server| server.is_connected()) {
+    if !session.server(destination).is_some_and(Server::is_connected) {
         return;
     }
     session.replication_notes.noted_servers.extend(listed.iter().chain([&destination]));

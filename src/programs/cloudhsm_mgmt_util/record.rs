@@ -150,7 +150,7 @@ fn stdout_path() -> Option<PathBuf> {
 fn stdout_path() -> Option<PathBuf> {
     use std::os::unix::ffi::OsStringExt;
 
-    let path = rustix::fs::getpath(std::io::stdout()).ok()?;
+    let path = rustix::fs::getpath(io::stdout()).ok()?;
     Some(std::ffi::OsString::from_vec(path.into_bytes()).into())
 }
 

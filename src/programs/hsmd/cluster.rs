@@ -197,13 +197,15 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             new.donor = member;
             next::print_member_steps(&roster::add(&dir.path, &new)?)
         }
-        Command::RemoveMember { dir, name } => match roster::remove(&dir.path, &name) {
-            // The library's error also explains the rescue of a store that is gone.
-            Err(RosterError::Running(hsm)) if !may_need_rescue(&dir.path, &[]) => {
-                Err(HsmdError::MemberRunning(hsm))
-            }
-            result => next::print_removal_steps(&result?),
-        },
+        Command::RemoveMember { dir, name } => remove_member(&dir.path, &name),
+    }
+}
+
+fn remove_member(dir: &Path, name: &str) -> Result<(), HsmdError> {
+    match roster::remove(dir, name) {
+        // The library's error also explains the rescue of a store that is gone.
+        Err(RosterError::Running(hsm)) if !may_need_rescue(dir, &[]) => Err(HsmdError::MemberRunning(hsm)),
+        result => next::print_removal_steps(&result?),
     }
 }
 

@@ -25,7 +25,7 @@ pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> boo
         let Ok(settings) = read_settings(&hsm) else { return true };
         match is_served(&hsm) {
             Ok(true) if is_locked(&hsm) && is_store_up_to_date(&hsm) == Some(true) => {
-                running.push(settings.listen)
+                running.push(settings.listen);
             }
             Ok(false) if !is_locked(&hsm) && is_free(settings.listen) => {}
             Ok(_) | Err(_) => return true,
@@ -35,7 +35,7 @@ pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> boo
     other_addresses.iter().any(|address| !is_own(*address) && !is_free(*address))
 }
 
-/// Returns whether the store of a running HSM ends with the same audit record as the HSM's memory, or `None` if either
+/// Returns whether the store of a running HSM has every audit record that the HSM's memory has, or `None` if either
 /// cannot be read. The HSM's lock alone would prove too little, because `cp` overwrites a file without ending its lock.
 fn is_store_up_to_date(hsm: &Path) -> Option<bool> {
     let in_memory = Backup::of(hsm).ok()?.hsm;
@@ -43,5 +43,9 @@ fn is_store_up_to_date(hsm: &Path) -> Option<bool> {
     let mut copy = NamedTempFile::new().ok()?;
     io::copy(&mut File::open(hsm.join(STORE)).ok()?, &mut copy).ok()?;
     let (_, stored) = Store::open_to_read(copy.path()).ok()?;
-    Some(stored.audit_head() == in_memory.audit_head())
+    // A busy HSM has stored further records by now.
+    Some(
+        stored.identity() == in_memory.identity()
+            && stored.audit_head().sequence >= in_memory.audit_head().sequence,
+    )
 }

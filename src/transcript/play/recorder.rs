@@ -246,7 +246,7 @@ impl<'a> Recorder<'a> {
         match intended_selection(line, prompt) {
             // In global mode, `exit` fails, but still ends the lines that were meant for one server.
             Some(SelectionCommand::Exit) if is_global_mode && self.tool.accepts(line) => {
-                self.last_selection = None
+                self.last_selection = None;
             }
             // A misspelt `exit` does no harm there, because commands already go to all servers.
             Some(SelectionCommand::Exit) if is_global_mode => {}

@@ -316,7 +316,7 @@ fn serve_control_socket(
     let control = Control::listen(directory).inspect_err(|error| match error.kind() {
         // The user can choose another directory, and must learn that even from `--dev-dir`, which shows no log.
         io::ErrorKind::Unsupported => {
-            files::report_warning(&format!("{}: {CONSEQUENCE}, because {error}", directory.display()))
+            files::report_warning(&format!("{}: {CONSEQUENCE}, because {error}", directory.display()));
         }
         _ => tracing::warn!(hsm_id = %shared.hsm_id, %error, "{CONSEQUENCE}"),
     });
