@@ -154,8 +154,8 @@ fn a_second_share_outlasts_the_merge_of_the_first() {
 fn the_deletion_of_a_user_counts_as_applied_where_the_share_was_revoked_already() {
     let mut key = SharedKey::new();
     key.run(ALL, Share("carol"));
-    key.run(&[1], Unshare("carol"));
     key.run(&[1], Share("bob"));
+    key.run(&[1], Unshare("carol"));
     key.run(ALL, DeleteUser("carol"));
     assert_eq!(key.settle(), ["bob"]);
 }
