@@ -99,11 +99,14 @@ impl CheckedShare {
         if *sharing == Sharing::Share || (outcome.done.is_empty() && outcome.unknown.is_empty()) {
             return;
         }
-        let refusing =
-            outcome.missing.iter().filter(|(_, error)| *error == ServerError::Refused(Refusal::InvalidInput));
-        for (number, _) in refusing {
-            let remaining = holders_on(session, &[*number], *handle, &self.users_for(*number));
-            self.still_shared.extend(remaining);
+        for (number, error) in &outcome.missing {
+            if *error == ServerError::Refused(Refusal::InvalidInput) {
+                let remaining = holders_on(session, &[*number], *handle, &self.users_for(*number));
+                self.still_shared.extend(remaining);
+            } else if *error == ServerError::Refused(Refusal::InvalidHandle) {
+                // A server without the key has no share of it.
+                self.still_shared.insert(*number, Vec::new());
+            }
         }
     }
 

@@ -231,3 +231,11 @@ fn only_a_server_that_still_has_a_share_gets_a_repair() {
         as_alice(&family, &repair);
     }
 }
+
+#[test]
+fn a_server_without_the_key_gets_no_repair_of_an_unshare() {
+    let lines = "#! setup loginHSM CO admin password1\n#! setup createUser CU bob password1\n\
+        shareKey 6 bob 1\n#! server 1 lacks key 6\nshareKey 6 bob 0";
+    let output = on_test_cluster("--dev 2 --on-refusal ignore", lines).with_code(4).stdout;
+    assert!(output.contains("shareKey failed on server 1") && !output.contains("To repair"), "{output}");
+}
