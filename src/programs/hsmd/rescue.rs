@@ -36,16 +36,18 @@ pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> boo
 }
 
 /// Returns whether the store of a running HSM has every audit record that the HSM's memory has, or `None` if either
-/// cannot be read. The HSM's lock alone would prove too little, because `cp` overwrites a file without ending its lock.
+/// cannot be read. A locked store may still have been replaced, because `cp` overwrites a file and leaves it locked.
 fn is_store_up_to_date(hsm: &Path) -> Option<bool> {
     let in_memory = Backup::of(hsm).ok()?.hsm;
-    // Only a copy of a locked store can be opened.
+    // The running HSM has locked its store, so open a copy of the file.
     let mut copy = NamedTempFile::new().ok()?;
     io::copy(&mut File::open(hsm.join(STORE)).ok()?, &mut copy).ok()?;
-    let (_, stored) = Store::open_to_read(copy.path()).ok()?;
-    // A busy HSM has stored further records by now.
-    Some(
-        stored.identity() == in_memory.identity()
-            && stored.audit_head().sequence >= in_memory.audit_head().sequence,
-    )
+    let (store, stored) = Store::open_to_read(copy.path()).ok()?;
+
+    // A busy HSM has stored more records since its memory was read, so the two logs need not end alike. But each record
+    // has a hash of all records before it, so it suffices to find the memory's last record in the store.
+    let last = in_memory.audit_head();
+    let part = store.audit_part(last.sequence.saturating_sub(1)).ok()?;
+    let has_last = part.pruned == *last || part.records().ok()?.iter().any(|record| record.head() == *last);
+    Some(has_last && stored.identity() == in_memory.identity())
 }

@@ -192,6 +192,24 @@ fn the_rescue_is_named_once_any_store_has_been_replaced_or_overwritten() {
 }
 
 #[test]
+fn a_store_with_a_longer_but_different_history_is_not_taken_for_the_running_one() {
+    let cluster = Cluster::activated(1);
+    let login = format!("cloudhsm_mgmt_util cluster -c 'loginHSM CO admin {CO_PASSWORD}'");
+    let script = format!(
+        "cp -a cluster early; hsmd start cluster; for _ in 1 2 3 4 5 6; do {login}; done; hsmd stop cluster
+        hsmd backup cluster FILE; mv cluster late; mv early cluster"
+    );
+    beside(&cluster, &script).with_code(0);
+    let _daemon = cluster.run();
+    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n")).with_code(0);
+
+    let log =
+        beside(&cluster, "cp late/hsm0/hsm.redb cluster/hsm0; hsmd restore cluster FILE").with_code(1).stderr;
+
+    assert!(between(&log, "not restored", "stop it").contains("rescue"), "{log}");
+}
+
+#[test]
 fn a_member_that_runs_without_its_socket_is_not_removed() {
     let cluster = Cluster::new(2);
     let _daemon = cluster.run();
