@@ -1,6 +1,7 @@
 //! Generated runbooks with awkward names, passwords and variables: exit code 0 implies that both scripts leave equal clusters.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -58,6 +59,8 @@ struct Runbook {
     /// The new script's variables for literal passwords, without their numbers.
     literals: Vec<(String, String, &'static str)>,
     pins: Vec<String>,
+    /// How the script writes each label.
+    labels: BTreeMap<&'static str, String>,
 }
 
 impl Runbook {
@@ -79,10 +82,10 @@ impl Runbook {
                 }
                 Step::Delete(name) => console(admin, format!("deleteUser CU {}", this.word(name))),
                 Step::Generate(label) => {
-                    format!("{KMU} genSymKey -t 31 -s 16 -l \"{}\"\n", this.word(label).replace('"', "\\\""))
+                    format!("{KMU} genSymKey -t 31 -s 16 -l \"{}\"\n", this.label(label).replace('"', "\\\""))
                 }
                 Step::Rename(handle, label) => {
-                    console(alice, format!("setAttribute {handle} 3 {}\ny", this.word(label)))
+                    console(alice, format!("setAttribute {handle} 3 {}\ny", this.label(label)))
                 }
                 Step::Share(handle, user) => console(alice, format!("shareKey {handle} {user} 1\ny")),
                 Step::DeleteKey(handle) => format!("{KMU} deleteKey -k {handle}\n"),
@@ -100,6 +103,14 @@ impl Runbook {
         let name = format!("V{}", self.variables.len());
         self.variables.push((name.clone(), value.to_owned()));
         format!("${{{name}}}")
+    }
+
+    /// Writes a label that recurs as it was written before. `translate` cannot know that two variables are equal, and
+    /// `marked::labels_that_are_equal_only_at_run_time_select_no_key` tests what happens then.
+    fn label(&mut self, label: Word) -> String {
+        let text = self.labels.get(label.0).cloned().unwrap_or_else(|| self.word(label));
+        self.labels.insert(label.0, text.clone());
+        text
     }
 
     /// Names a password's variable as docs/clients/translate.md describes: one for each password of a user, numbered
@@ -127,7 +138,7 @@ fn exit_code_0_implies_equal_clusters() {
     };
     let translated = Cell::new(0);
     let property = |steps: Vec<Step>| {
-        let Runbook { text, variables, literals, pins } = Runbook::of(&steps);
+        let Runbook { text, variables, literals, pins, .. } = Runbook::of(&steps);
         let mut case = Case::new(&text);
         case.variables.extend(
             variables

@@ -1,8 +1,11 @@
 //! A line that cannot be translated exactly is reported by number, is not copied, and stops the new script.
 
-use testutils::environment::clean_command;
+use std::fs;
 
-use super::Case;
+use testutils::environment::clean_command;
+use testutils::needs;
+
+use super::{Case, KMU};
 
 /// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
 const MARKED: [(&str, usize, &str); 43] = [
@@ -105,4 +108,26 @@ fn a_handle_is_not_replaced_by_a_label_that_several_keys_have() {
     let old = "loginHSM -u CU -s alice -p crypto123\ngenSymKey -t 31 -s 16 -l kek\ndeleteKey -k 7\n";
     let output = Case::new(old).translate(&["--setup", "setup"]).with_code(4);
     assert!(output.stderr.starts_with("old:3: key 7 is one of several"), "{}", output.stderr);
+}
+
+/// A TODO would refuse every script that has two labels in variables, so the new command has to fail instead.
+#[test]
+fn labels_that_are_equal_only_at_run_time_select_no_key() {
+    needs!("jq");
+    let generate = |label| format!("{KMU} genSymKey -t 31 -s 16 -l {label}\n");
+    let creation = generate("$FIRST") + &generate("$SECOND");
+    let old = format!("{creation}{KMU} deleteKey -k 7\n");
+    let case = Case::new(&old).with(&[("FIRST", "twin"), ("SECOND", "twin")]);
+
+    let new = case.translate(&["--setup", "setup"]).with_code(0).stdout;
+    let with_both_keys = case.cluster_after(&creation, &[], &[]);
+    assert_eq!(case.cluster_after(&format!("{new}echo \"exit code $?\"\n"), &[], &[]), with_both_keys);
+    let log = fs::read_to_string(case.home.path().join("log")).unwrap();
+    assert!(log.contains("matched 2 keys") && log.ends_with("exit code 1\n"), "{log}");
+
+    let proof = case.translate(&["--check", "--setup", "setup"]).with_code(1);
+    assert!(proof.stderr.contains("deleteKey succeeded, but its translation failed"), "{}", proof.stderr);
+
+    let same_variable = Case::new(&old.replace("$SECOND", "$FIRST")).translate(&["--setup", "setup"]);
+    assert!(same_variable.with_code(4).stderr.starts_with("old:3: key 7 is one of several"));
 }
