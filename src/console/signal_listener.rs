@@ -29,7 +29,8 @@ pub(crate) enum Sender {
 }
 
 impl Sender {
-    /// Returns the sender that a signal's `si_code` names, or `None` outside Linux: macOS gives every signal the code 0.
+    /// Returns the sender that a signal's `si_code` names, or `None` outside Linux: macOS gives every signal the code
+    /// 0.
     pub(crate) fn named_by(si_code: i32) -> Option<Self> {
         // Signals from the kernel have a positive code; those from `kill` do not.
         let sender = if si_code > 0 { Self::Keyboard } else { Self::Process };

@@ -47,14 +47,15 @@ fn selection_in(line: &str, prompt: &str) -> Option<SelectionCommand> {
         return None;
     }
 
-    // If the server at the end of a stray line is selected already, commands go where the line wants them.
+    // A line such as `echo "Now on server 1"` may be meant to select server 1. If the prompt shows that server 1 is
+    // selected already, the next commands reach the right server, so the line does not count.
     let stray_server = final_server(line).filter(|(_, number)| prompt != format!("{SERVER}{number}>"));
     let (word, arguments) = split(line)?;
     let (is_server, is_exit) = match COMMANDS.find(word) {
         Ok(command) => {
             // `server -h` only asks for help, and a valid line such as `info server 1` has a meaning of its own.
             let (command, arguments) = COMMANDS.or_help(command, arguments);
-            // A longer word is more likely an argument, as in `shareKey webserver 1`.
+            // A name that only ends in `server` is more likely an argument, as in `shareKey webserver 1`.
             let has_stray_server = stray_server.is_some_and(|(word, _)| !is_part_of_name(word))
                 && COMMANDS.read(command, arguments).is_err();
             (command.name == SERVER || has_stray_server, command.name == EXIT)
@@ -82,8 +83,8 @@ fn is_similar_output(line: &str) -> bool {
         || line.starts_with("Compared: server ")
 }
 
-/// Returns the last two words of a line such as ``2. Run `server 1` ``, but not of output such as
-/// `Users on server 1(hsm):`.
+/// If a line ends in `server N`, as ``2. Run `server 1` `` does, returns the word that ends in `server`, and N. Returns
+/// `None` for other lines, including output such as `Users on server 1(hsm):`.
 fn final_server(line: &str) -> Option<(&str, &str)> {
     let mut words = line.trim_end_matches(['`', '\'', '"', ';']).split_whitespace().rev();
     let number = words.next().filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()))?;

@@ -46,8 +46,8 @@ enum Effect {
     /// The operation has changed nothing, as when a key is shared with the same user again. The record has the first
     /// bytes of the key's state, and counts only while the key has that state.
     ///
-    /// If the HSM changes the key itself, it updates the record. If replication replaces the key, it does not, because
-    /// the other HSM may have missed the operation.
+    /// When this HSM changes the key, the record gets the new state, and so still counts. When replication replaces the
+    /// key, the record keeps the old state, because the new key comes from an HSM that may have missed the operation.
     Unchanged([u8; 4]),
 }
 
@@ -108,11 +108,12 @@ impl OfferedKey<CopiedKey> {
         operations.iter().all(|operation| other.has_applied(*operation)).then_some(operations)
     }
 
-    /// Returns whether this key has a revocation that `other` has missed, although a common version suggests otherwise.
+    /// Returns whether `other` has missed a revocation of this key, and has a later merge that may hide this fact.
     ///
-    /// Suppose that two HSMs reach the same version, one by a grant and a revocation, and one by two new labels. A third
-    /// HSM that has the grant and the labels covers that version, and adds it to its history. But it has never seen the
-    /// revocation, and must not win over the HSM that has made it.
+    /// Suppose that HSM A grants and revokes a share, while HSM B sets two labels. After a third label on all HSMs, A
+    /// and B have the same version. HSM C has the grant and all three labels, so it covers B's version, and the merge
+    /// adds that version to C's history. C now seems to be newer than A, too. But C has never applied the revocation,
+    /// and must not win over A.
     pub(super) fn has_revocation_hidden_from(&self, other: &Self) -> bool {
         let is_missed_revocation =
             |cause: &Cause| cause.access == Access::Revoked && !other.has_applied(cause.operation);
@@ -127,9 +128,11 @@ impl OfferedKey<CopiedKey> {
         other.all_versions().filter(|version| version.changes > missed.changes).any(is_covering_merge)
     }
 
-    /// Returns whether this is the key's version, or an earlier one. A version 0 may be a copy, which has lost its change
-    /// count, so its state alone decides. A later version must match exactly: a revocation can return a key to an earlier
-    /// state, and is a change all the same.
+    /// Returns whether `version` is this key's current version, or an earlier version.
+    ///
+    /// A copy from `syncKey` or a backup counts its changes from 0 again, so if `version` has 0 changes, only the
+    /// states are compared. Otherwise the change counts must match, too, because a revocation can return a key to an
+    /// earlier state, and is a change all the same.
     fn has_had(&self, version: Version) -> bool {
         self.all_versions()
             .any(|known| known == version || (version.changes == 0 && known.state == version.state))
@@ -158,7 +161,8 @@ impl History {
         self.add(Record { operation, changes: step.to.changes, effect }.entry());
     }
 
-    /// Lets the records of operations without an effect follow a change that this HSM has made itself.
+    /// An [`Effect::Unchanged`] counts only while the key has the recorded state. So when this HSM makes a step, the
+    /// records that have the state before the step get the state after it.
     pub(super) fn carry_records_over(&mut self, step: Step) {
         for entry in &mut self.versions {
             if let Some(record) = Record::of(entry)
@@ -169,8 +173,10 @@ impl History {
         }
     }
 
-    /// Drops the oldest record with the same kind of effect as `newest`, if there is one too many. Each `deleteUser` leaves
-    /// most keys unchanged, and must not push out the records of their changes.
+    /// Drops the oldest record with the same kind of effect as `newest`, if that kind has too many records.
+    ///
+    /// Each `deleteUser` adds a record to every key that has ever changed, mostly an [`Effect::Unchanged`]. The kinds
+    /// are limited separately, so that those records do not push out the records of changes.
     pub(super) fn limit_records(&mut self, newest: Version) {
         let kind = |entry: &Version| Record::of(entry).map(|record| mem::discriminant(&record.effect));
         let is_same_kind = |entry: &Version| kind(entry) == kind(&newest);
@@ -181,11 +187,12 @@ impl History {
         }
     }
 
-    /// Returns the known causes of a version. There can be several, for example if two HSMs have reached the same version
-    /// in different ways.
+    /// Returns the known causes of a version. There can be several, for example if two HSMs have reached the same
+    /// version in different ways.
     fn causes_of(&self, version: Version) -> Vec<Cause> {
         let cause = |record: Record| {
             let Effect::Made(step_hash, access) = record.effect else { return None };
+            // A record has only the hash of its step, so try each earlier version as the start of that step.
             let mut earlier =
                 self.versions.iter().rev().copied().filter(|from| from.changes < version.changes);
             let from = earlier.find(|from| Step { from: *from, to: version }.hash() == step_hash)?;
@@ -220,8 +227,8 @@ impl Record {
     /// Encodes the record as an entry of a history. The entry's state has a tag of six bytes, which a hash is most
     /// unlikely to begin with, then the four bytes of the effect, and then the operation.
     ///
-    /// An HSM of an earlier release takes the entry for a version, and compares its change count with that of a deletion.
-    /// So unlike a timestamp, the entry has the true count.
+    /// An HSM of an earlier release takes the entry for a version, and compares the entry's change count with that of a
+    /// deletion. So the entry has the key's real change count, whereas the entry of a timestamp has `u32::MAX`.
     fn entry(self) -> Version {
         let (tag, detail) = match self.effect {
             Effect::Made(step, Access::Kept) => (MADE, step),

@@ -2,9 +2,9 @@
 //! network partition.
 //!
 //! If one HSM has applied all the operations that have changed the key on the other, its version *covers* the other's,
-//! and wins; see the module `causes`. Otherwise the stricter version wins: a deletion beats a change, and the merged key
-//! allows only what both versions allow. The result is the same on either HSM, and is newer than both versions, so all
-//! HSMs converge.
+//! and wins; see the module `causes`. Otherwise the stricter version wins: a deletion beats a change, and the merged
+//! key allows only what both versions allow. The result is the same on either HSM, and is newer than both versions, so
+//! all HSMs converge.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +12,9 @@ use super::causes::{Access, OperationHash, Step, is_operation_record};
 use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
 
 impl Hsm {
-    /// Returns the version to accept for an offer whose history has this HSM's version. That is the offer itself, unless
-    /// this HSM has reached its version by a revocation that the offer has missed.
+    /// Returns the version to accept for an offer that [`Self::order`] finds newer. That is normally the offer itself.
+    /// But if a merge in the offer's history may hide that the offer has missed a revocation of this HSM, the two
+    /// versions are concurrent after all, and are merged.
     pub(super) fn successor_of_own(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let is_concurrent = self.offer(&[theirs.handle]).pop().is_some_and(|own| {
             own.key.is_some()
@@ -44,8 +45,9 @@ impl Hsm {
         let (key, state) = match strict_key {
             None => (None, KeyState::DELETED),
             Some(_) if let Some((winner, operations)) = covering(&later, &earlier) => {
-                // The winner's HSM may change the key again before it gets the new version. It must then be able to cover
-                // that version, so record the covered operations as the causes of the step from the winner's version.
+                // The winner's HSM may change the key again before it receives the merged version. Its key must then
+                // cover the merged version, which needs known causes for that. So record the covered operations as the
+                // causes of the step from the winner's version to the merged version.
                 let step = Step { from: winner.version, to: Version { changes, ..winner.version } };
                 for operation in operations {
                     past.record_operation(operation, step, Access::Kept);

@@ -143,7 +143,8 @@ impl Histories {
         self.of.keys().copied()
     }
 
-    /// Like [`handles`](Self::handles), without the keys whose history has only a timestamp.
+    /// Like [`handles`](Self::handles), but only for keys that have changed at least once. A key that has never changed
+    /// can have a history, too, which holds a timestamp.
     pub(super) fn changed_handles(&self) -> impl Iterator<Item = KeyHandle> {
         self.of.iter().filter(|(_, past)| past.changes > 0).map(|(handle, _)| *handle)
     }
@@ -186,7 +187,8 @@ impl Histories {
         self.end_request();
     }
 
-    /// Keeps the current request from becoming the [`History::operation`] of a key that it has changed so far.
+    /// Keeps [`Self::attribute_to`] from setting [`History::operation`] for the keys that have changed so far, so that
+    /// no other HSM answers a retry as done. The keys still get their records for the module `causes`.
     pub(super) fn withhold_operation(&mut self) {
         self.touched.clear();
     }

@@ -50,8 +50,8 @@ fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
     })
 }
 
-/// If the JDK loads the provider, as for `keytool`, it hides the exception, and only the log remains. An HSM that cannot
-/// be reached has been logged already.
+/// If the JDK loads the provider, as for `keytool`, it hides the exception, and only the log remains. An HSM that
+/// cannot be reached has been logged already.
 fn log_configuration_error(error: &JceError) {
     if matches!(error, JceError::Setup(_) | JceError::NoCluster) {
         embedding::log::or_standard_error(|| tracing::warn!("The provider cannot start: {error}"));

@@ -60,14 +60,14 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
         return Some("An ID means different users on different servers; give the users by name".to_owned());
     };
     let mut holders = holders_on(session, &scope, handle, &users);
-    let responding: Vec<usize> = holders.keys().copied().collect();
-    if responding.is_empty() {
+    let with_key: Vec<usize> = holders.keys().copied().collect();
+    if with_key.is_empty() {
         return None;
     }
-    let nowhere = if responding == session.cluster.server_numbers() {
+    let checked_servers = if with_key == session.cluster.server_numbers() {
         "any server".to_owned()
     } else {
-        format_servers(&responding)
+        format_servers(&with_key)
     };
     holders.retain(|_, users| !users.is_empty());
 
@@ -75,7 +75,7 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
     for user in &users {
         let with_share = holders.iter().filter(|(_, users)| users.contains(user)).map(|(number, _)| *number);
         lines.push(match with_share.collect::<Vec<_>>().as_slice() {
-            [] => format!("Key {handle} is not shared with user {user} on {nowhere}"),
+            [] => format!("Key {handle} is not shared with user {user} on {checked_servers}"),
             servers => format!("Key {handle} is shared with user {user} on {}", format_servers(servers)),
         });
     }
@@ -83,7 +83,7 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
         session.tally.latest_failure(number) == Some(&ServerError::Refused(Refusal::InvalidHandle))
     };
     let unknown: Vec<usize> =
-        scope.into_iter().filter(|number| !responding.contains(number) && !lacks_key(*number)).collect();
+        scope.into_iter().filter(|number| !with_key.contains(number) && !lacks_key(*number)).collect();
     if !unknown.is_empty() {
         lines
             .push(format!("The key may be shared on {}, which could not be asked", format_servers(&unknown)));
@@ -101,12 +101,15 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
     Some(lines.join("\n"))
 }
 
-/// Replaces an ID by its user's name, because that user may have another ID on some server. Returns `None` if the ID means
-/// different users in the servers' lists.
+/// Replaces an ID by its user's name, because that user may have another ID on some server. Returns `None` if the ID
+/// means different users in the servers' lists.
 fn by_name(user: &UserRef, lists: &[(usize, Vec<UserRow>)]) -> Option<UserRef> {
-    let mut rows = lists.iter().filter_map(|(_, rows)| Some((user.find(rows)?, rows)));
-    let (UserRef::Id(_), Some((first, its_list))) = (user, rows.next()) else { return Some(user.clone()) };
-    rows.all(|(row, _)| row.name.eq_ignore_ascii_case(&first.name)).then(|| UserRef::naming(first, its_list))
+    let UserRef::Id(_) = user else { return Some(user.clone()) };
+    let mut matches = lists.iter().filter_map(|(_, rows)| Some((user.find(rows)?, rows)));
+    // If no server has a user with this ID, the ID stays.
+    let Some((first, its_list)) = matches.next() else { return Some(user.clone()) };
+    let is_same_everywhere = matches.all(|(row, _)| row.name.eq_ignore_ascii_case(&first.name));
+    is_same_everywhere.then(|| UserRef::naming(first, its_list))
 }
 
 /// Returns, for each of `servers` that describes the key, those of `users` with whom that server shares the key.

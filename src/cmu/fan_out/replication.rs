@@ -82,23 +82,24 @@ impl ReplicationNotes {
                 format!("The copy reaches {others} of the same cluster only later, by replication.")
             }
         };
-        fitting(line(others), || line("the other HSMs"))
+        line_or_shorter(line(others), || line("the other HSMs"))
     }
 }
 
 /// Returns the second line of the note, which ends in the commands that complete the copy.
 fn advice(copied: CopiedKeys, commands: &[String]) -> String {
-    // If the destination had another version of the key, the other servers may have one, too, and it may be newer.
+    // If the copy has replaced a different version of a key, the other servers may have a different version, too. Their
+    // version may be newer than the copy, so the advice gets a condition.
     let (condition, condition_for_each) = match copied {
         CopiedKeys::AllNew => ("", ""),
         CopiedKeys::SomeReplaced => (", unless that undoes a newer change", ", unless it has a newer change"),
     };
     let first = commands.first().map_or("", String::as_str);
-    fitting(format!("To copy there now{condition}: {}", commands.join(", then ")), || {
+    line_or_shorter(format!("To copy there now{condition}: {}", commands.join(", then ")), || {
         format!("Copy to each HSM{condition_for_each}, as in: {first}")
     })
 }
 
-fn fitting(line: String, shorter: impl FnOnce() -> String) -> String {
+fn line_or_shorter(line: String, shorter: impl FnOnce() -> String) -> String {
     if line.len() <= MAX_WIDTH { line } else { shorter() }
 }

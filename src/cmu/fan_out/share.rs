@@ -122,7 +122,8 @@ impl CheckedShare {
     }
 
     /// Returns the command's users for one server. If it is unknown whom the IDs mean there, each ID is replaced by the
-    /// user's name, provided that a server has listed that user. Unlike an ID, a name means the same user on every server.
+    /// user's name, provided that a server has listed that user. Unlike an ID, a name means the same user on every
+    /// server.
     fn users_for(&self, number: usize) -> Vec<UserRef> {
         if !self.is_unchecked_on(number) {
             return self.share.users.clone();

@@ -32,7 +32,8 @@ fn the_program_of_exec_gets_no_more_than_the_usual_limit_of_linux() {
 
 #[test]
 fn a_fault_reaches_a_clone_whose_socket_has_too_long_a_path() {
-    // With the first length, the socket is reached through a link in TMPDIR. With the second, that link is too long, too.
+    // With the first length, the socket is reached through a link in TMPDIR. With the second, that link is too long,
+    // too.
     for length in [16, 100] {
         let script = format!(
             "export TMPDIR=$PWD/{}; mkdir \"$TMPDIR\"

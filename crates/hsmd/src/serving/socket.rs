@@ -222,8 +222,8 @@ fn with_socket_path<T>(
         return open_socket(link.join(FILE_NAME));
     }
 
-    // The directory for temporary files may be read-only, forbid links, or have a long path itself. On Linux, fall back on
-    // the link that `/proc` has for each open file.
+    // The directory for temporary files may be read-only, forbid links, or have a long path itself. On Linux, fall back
+    // on the link that `/proc` has for each open file.
     let open_directory = File::open(directory)?;
     let link = PathBuf::from(format!("/proc/self/fd/{}", open_directory.as_raw_fd()));
     open_socket(if link.exists() { &link } else { directory }.join(FILE_NAME))
