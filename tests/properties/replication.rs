@@ -161,6 +161,32 @@ fn the_deletion_of_a_user_counts_as_applied_where_the_share_was_revoked_already(
 }
 
 #[test]
+fn the_deletion_of_a_user_counts_as_applied_where_a_merge_has_ended_the_share() {
+    let mut key = SharedKey::new();
+    key.run(&[0], Share("carol"));
+    // With two changes, member 1's label wins the merge, so the two keys still differ after the deletion.
+    key.run(&[1], Label(1));
+    key.run(&[1], Label(2));
+    key.cluster.exchange(1, 0).unwrap();
+    key.run(&[1], Share("bob"));
+    key.run(ALL, DeleteUser("carol"));
+    assert_eq!(key.settle(), ["bob"]);
+}
+
+#[test]
+fn the_deletion_of_a_user_counts_as_applied_where_the_user_never_had_the_share() {
+    let mut key = SharedKey::new();
+    key.run(&[2], Share("carol"));
+    key.run(&[1], Label(1));
+    key.run(&[1], Label(2));
+    // On member 2, the deletion is a revocation. Member 1 must not seem to have missed it.
+    key.run(ALL, DeleteUser("carol"));
+    key.run(ALL, Label(3));
+    key.run(&[1], Share("bob"));
+    assert_eq!(key.settle(), ["bob"]);
+}
+
+#[test]
 fn a_revocation_back_to_the_first_state_is_a_change() {
     let mut key = SharedKey::new();
     key.run(ALL, Share("bob"));

@@ -266,8 +266,9 @@ impl Hsm {
     /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version for
     /// replication.
     pub(super) fn remove_user(&mut self, id: UserId) {
-        // Another HSM may still share a key with the user, although this HSM has revoked that share. The deletion then
-        // changes the key there, and must count as applied here. So every key that has ever changed is tracked, too.
+        // Another HSM may share a key with the user, although this HSM has ended that share or has never had it. The
+        // deletion then changes the key there, and must count as applied here. This HSM cannot tell which keys those
+        // are, so every key that has ever changed is tracked, too.
         let shared = self.keys.shared_with(id);
         let handles: BTreeSet<_> = shared.into_iter().chain(self.histories.changed_handles()).collect();
         self.track_changes(&Vec::from_iter(handles), |hsm| hsm.erase_user(id));

@@ -93,7 +93,8 @@ pub enum StoreError {
 const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd cluster remove-member` and \
     `add-member`; otherwise copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
 
-/// The number of decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
+/// The number of decisions between snapshots. Replaying this many at startup usually takes tens of
+/// milliseconds. Each deletion of a user among them adds a few microseconds for every key that has ever changed.
 const SNAPSHOT_EVERY: u64 = 4096;
 
 impl Store {
