@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
-use testutils::process::{PROMPT, console, kmu, utf8};
+use testutils::process::{PROMPT, close_output, console, kmu, utf8};
 
 /// Closes the pipe after the list of users, and then sends the rest of the script. Returns the exit code.
 fn close_after_list(mut tool: Command, first: &str, rest: &str) -> i32 {
@@ -20,7 +20,7 @@ fn close_after_list(mut tool: Command, first: &str, rest: &str) -> i32 {
     while !rest_of_output.ends_with(PROMPT.as_bytes()) && !rest_of_output.ends_with(b"Command:  ") {
         rest_of_output.push((&mut output).bytes().next().unwrap().unwrap());
     }
-    drop(output);
+    close_output(output.into_inner());
     input.write_all(rest.as_bytes()).unwrap();
     drop(input);
     child.wait().unwrap().code().unwrap()

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Exited, PROMPT, Process, cli, console, kmu, run, utf8};
+use testutils::process::{Exited, PROMPT, Process, cli, close_output, console, kmu, run, utf8};
 
 const UNCHANGED: &str = "no earlier command was undone, and no later command was run";
 
@@ -201,11 +201,9 @@ fn a_script_whose_output_is_closed_names_the_last_command_that_has_run() {
         let mut input = child.stdin.take().unwrap();
         input.write_all(b"\nlistUsers\n").unwrap();
         // Like `grep -q`, this closes the output at the first match.
-        assert!(
-            BufReader::new(child.stdout.take().unwrap())
-                .lines()
-                .any(|line| line.unwrap().contains("app_user"))
-        );
+        let mut output = BufReader::new(child.stdout.take().unwrap());
+        assert!((&mut output).lines().any(|line| line.unwrap().contains("app_user")));
+        close_output(output.into_inner());
         // The program may have ended already.
         let _ = input.write_all(b"listUsers\n");
         drop(input);

@@ -3,10 +3,12 @@
 use std::env;
 use std::fs;
 use std::io::Write;
+use std::os::fd::AsRawFd;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
+use rustix::event::{PollFd, PollFlags, Timespec};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::capture::Capture;
@@ -271,4 +273,20 @@ fn program(name: &str, arguments: &[&str]) -> Command {
     let mut command = clean_command(program_path(name));
     command.args(arguments);
     command
+}
+
+/// Closes the pipe from a program's standard output, and waits until the program's next write would fail.
+///
+/// Dropping `output` is not enough, because `cargo test` runs the tests as threads of one process. A child that another
+/// test is just starting has a copy of every descriptor until its `exec`, and so keeps the pipe open.
+pub fn close_output(output: ChildStdout) {
+    let writer =
+        fs::File::options().write(true).open(format!("/proc/self/fd/{}", output.as_raw_fd())).unwrap();
+    drop(output);
+    wait_until(|| {
+        // A pipe's writing end reports an error once the pipe has no reader.
+        let mut polled = [PollFd::new(&writer, PollFlags::empty())];
+        rustix::event::poll(&mut polled, Some(&Timespec::default())).unwrap();
+        polled[0].revents().contains(PollFlags::ERR)
+    });
 }
