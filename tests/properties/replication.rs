@@ -164,7 +164,8 @@ fn the_deletion_of_a_user_counts_as_applied_where_the_share_was_revoked_already(
 fn the_deletion_of_a_user_counts_as_applied_where_a_merge_has_ended_the_share() {
     let mut key = SharedKey::new();
     key.run(&[0], Share("carol"));
-    // With two changes, member 1's label wins the merge, so the two keys still differ after the deletion.
+    // The merge ends carol's share on member 1. With two changes, that member's label wins, so the members' versions
+    // still differ after the deletion, and must be merged again.
     key.run(&[1], Label(1));
     key.run(&[1], Label(2));
     key.cluster.exchange(1, 0).unwrap();

@@ -280,6 +280,7 @@ fn program(name: &str, arguments: &[&str]) -> Command {
 /// Dropping `output` is not enough, because `cargo test` runs the tests as threads of one process. A child that another
 /// test is just starting has a copy of every descriptor until its `exec`, and so keeps the pipe open.
 pub fn close_output(output: ChildStdout) {
+    // Opening the reading end again through `/proc` gives a writing end of the same pipe.
     let writer =
         fs::File::options().write(true).open(format!("/proc/self/fd/{}", output.as_raw_fd())).unwrap();
     drop(output);
