@@ -1,9 +1,9 @@
 //! Explains why `shareKey` was rejected, because the HSM reports only that the input is invalid.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 
 use super::copying::copy_users;
-use super::steps::Steps;
 use super::{FailedCommand, Session};
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::compare::format_servers;
@@ -11,6 +11,9 @@ use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyClass, KeyHandle, ReadAttributes};
 use protocol::user::{ListUsers, UserRow, UserType};
+
+const AMBIGUOUS_ID: &str = "An ID means different users on different servers; give the users by name";
+const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack the share, or pass --on-refusal ignore";
 
 /// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
 /// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
@@ -39,96 +42,102 @@ pub(super) fn diagnose(
     } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
     } else if failed.is_unshare {
-        explain_unshare(session, handle, &failed.user_refs)?
+        explain_unshare(session, handle, &recipients)?
     } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
         // A user whom this server lacks may exist on another server, and can then be copied from there.
         let is_missing = user.find(&users).is_none();
         let copy_steps =
-            if is_missing { copy_users(session, failed, std::slice::from_ref(user), servers) } else { None };
-        copy_steps.unwrap_or_else(|| format!("User {user} is not a CU; listUsers shows the IDs"))
+            if is_missing { copy_users(session, failed, slice::from_ref(user), servers) } else { None };
+        copy_steps.unwrap_or_else(|| not_a_crypto_user(user))
     } else {
         format!("Share a key with 8 users at most; getKeyInfo {handle} lists those who have it")
     })
 }
 
-/// An HSM refuses to end a share that it does not have. This says which servers do share the key with each user, and
-/// gives the commands that end those shares.
+/// An HSM refuses a whole unshare if one of the users has no share there. This says which servers do share the key
+/// with each user, and gives a command for each user who has a share.
+///
+/// The commands run in the current mode. The same command in the server mode of two HSMs would be two concurrent
+/// changes, after which replication withdraws any other share that only one of those HSMs has.
 fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRef]) -> Option<String> {
     let scope = session.scope();
     let lists = session.replies_without_fault_count(&scope, ListUsers);
-    let Some(users) = users.iter().map(|user| by_name(user, &lists)).collect::<Option<Vec<_>>>() else {
-        return Some("An ID means different users on different servers; give the users by name".to_owned());
-    };
-    let mut holders = holders_on(session, &scope, handle, &users);
-    let with_key: Vec<usize> = holders.keys().copied().collect();
+    let shares = shares_on(session, &scope, handle);
+    let with_key: Vec<usize> = shares.keys().copied().collect();
     if with_key.is_empty() {
         return None;
-    }
-    let checked_servers = if with_key == session.cluster.server_numbers() {
-        "any server".to_owned()
-    } else {
-        format_servers(&with_key)
-    };
-    holders.retain(|_, users| !users.is_empty());
-
-    let mut lines = Vec::new();
-    for user in &users {
-        let with_share = holders.iter().filter(|(_, users)| users.contains(user)).map(|(number, _)| *number);
-        lines.push(match with_share.collect::<Vec<_>>().as_slice() {
-            [] => format!("Key {handle} is not shared with user {user} on {checked_servers}"),
-            servers => format!("Key {handle} is shared with user {user} on {}", format_servers(servers)),
-        });
     }
     let lacks_key = |number: usize| {
         session.tally.latest_failure(number) == Some(&ServerError::Refused(Refusal::InvalidHandle))
     };
-    let unknown: Vec<usize> =
-        scope.into_iter().filter(|number| !with_key.contains(number) && !lacks_key(*number)).collect();
-    if !unknown.is_empty() {
-        lines
-            .push(format!("The key may be shared on {}, which could not be asked", format_servers(&unknown)));
-    } else if holders.is_empty() {
-        lines.push("No share is left to end there".to_owned());
-    }
-    if !holders.is_empty() {
-        let mut steps = Steps::new(session);
-        for (number, users) in holders {
-            let users: Vec<String> = users.iter().map(ToString::to_string).collect();
-            steps = steps.on_server(number, format!("shareKey {handle} {} 0", users.join(",")));
+    let (known, unknown): (Vec<usize>, Vec<usize>) =
+        scope.into_iter().partition(|number| with_key.contains(number) || lacks_key(*number));
+    let is_everywhere = with_key == session.cluster.server_numbers();
+    let checked = if is_everywhere { "any server".to_owned() } else { format_servers(&with_key) };
+
+    let (mut lines, mut commands, mut needs_ignore) = (Vec::new(), Vec::new(), false);
+    for user in users {
+        let names = crypto_user_names(user, &lists);
+        let [name] = names.as_slice() else {
+            lines.push(if names.is_empty() { not_a_crypto_user(user) } else { AMBIGUOUS_ID.to_owned() });
+            continue;
+        };
+        let with_share = shares.iter().filter(|(_, rows)| name.find(rows).is_some());
+        let with_share: Vec<usize> = with_share.map(|(number, _)| *number).collect();
+        let command = format!("shareKey {handle} {name} 0");
+        if with_share.is_empty() {
+            lines.push(format!("Key {handle} is not shared with user {name} on {checked}"));
+        } else if !commands.contains(&command) {
+            lines.push(format!("Key {handle} is shared with user {name} on {}", format_servers(&with_share)));
+            commands.push(command);
+            needs_ignore = needs_ignore || with_share != known;
         }
-        lines.push(format!("A server refuses to end a share that it lacks, so enter: {}", steps.text()));
+    }
+
+    if !unknown.is_empty() {
+        let servers = format_servers(&unknown);
+        lines.push(format!("The key may be shared on {servers}, which could not be asked"));
+    }
+    if commands.is_empty() {
+        let holders = BTreeSet::from_iter(shares.values().flatten().map(|row| row.name.as_str()));
+        let holders =
+            if holders.is_empty() { "nobody".to_owned() } else { Vec::from_iter(holders).join(", ") };
+        lines.push(format!("On {}, the key is shared with {holders}", format_servers(&with_key)));
+    } else {
+        let steps = commands.join(", then ");
+        lines.push(format!("A server refuses to end a share that it lacks, so enter: {steps}"));
+    }
+    if needs_ignore {
+        lines.push(ANSWER_IGNORE.to_owned());
     }
     Some(lines.join("\n"))
 }
 
-/// Replaces an ID by its user's name, because that user may have another ID on some server. Returns `None` if the ID
-/// means different users in the servers' lists.
-fn by_name(user: &UserRef, lists: &[(usize, Vec<UserRow>)]) -> Option<UserRef> {
-    let UserRef::Id(_) = user else { return Some(user.clone()) };
-    let mut matches = lists.iter().filter_map(|(_, rows)| Some((user.find(rows)?, rows)));
-    // If no server has a user with this ID, the ID stays.
-    let Some((first, its_list)) = matches.next() else { return Some(user.clone()) };
-    let is_same_everywhere = matches.all(|(row, _)| row.name.eq_ignore_ascii_case(&first.name));
-    is_same_everywhere.then(|| UserRef::naming(first, its_list))
+fn not_a_crypto_user(user: &UserRef) -> String {
+    format!("User {user} is not a CU; listUsers shows the IDs")
 }
 
-/// Returns, for each of `servers` that describes the key, those of `users` with whom that server shares the key.
-pub(in crate::cmu) fn holders_on(
+/// Returns the names of the CUs whom `user` means in the servers' lists. An ID can mean a different CU on each server.
+fn crypto_user_names(user: &UserRef, lists: &[(usize, Vec<UserRow>)]) -> Vec<UserRef> {
+    let found = lists.iter().filter_map(|(_, rows)| user.find(rows));
+    let mut found: Vec<&UserRow> = found.filter(|row| row.user_type == UserType::Cu).collect();
+    found.dedup_by(|one, other| one.name.eq_ignore_ascii_case(&other.name));
+    // `shareKey` looks for a name only among the CUs, so a CO with the same name need not be told apart.
+    found.into_iter().map(|row| UserRef::naming(row, slice::from_ref(row))).collect()
+}
+
+/// Returns, for each of `servers` that describes the key, the users with whom that server shares the key.
+pub(in crate::cmu) fn shares_on(
     session: &mut Session<'_>,
     servers: &[usize],
     handle: KeyHandle,
-    users: &[UserRef],
-) -> BTreeMap<usize, Vec<UserRef>> {
+) -> BTreeMap<usize, Vec<UserRow>> {
     let keys = BTreeMap::from_iter(session.replies_without_fault_count(servers, DescribeKey { handle }));
     let with_key: Vec<usize> = keys.keys().copied().collect();
 
-    let mut holders = BTreeMap::new();
-    for (number, rows) in session.replies_without_fault_count(&with_key, ListUsers) {
-        let Some(key) = keys.get(&number) else { continue };
-        let has_share = |user: &&UserRef| {
-            key.shared_with.contains(&(*user).clone().or_of_type(UserType::Cu).id_in(&rows))
-        };
-        holders.insert(number, users.iter().filter(has_share).cloned().collect());
+    let mut shares = BTreeMap::from_iter(session.replies_without_fault_count(&with_key, ListUsers));
+    for (number, rows) in &mut shares {
+        rows.retain(|row| keys.get(number).is_some_and(|key| key.shared_with.contains(&row.id)));
     }
-    holders
+    shares
 }

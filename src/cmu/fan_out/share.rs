@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::cmu::advice::sharing::holders_on;
+use crate::cmu::advice::sharing::shares_on;
 use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::{Session, Stop};
 use crate::sanitize::shown;
@@ -100,9 +100,12 @@ impl CheckedShare {
             return;
         }
         for (number, error) in &outcome.missing {
-            if *error == ServerError::Refused(Refusal::InvalidInput) {
-                let remaining = holders_on(session, &[*number], *handle, &self.users_for(*number));
-                self.still_shared.extend(remaining);
+            if *error == ServerError::Refused(Refusal::InvalidInput)
+                && let Some(holders) = shares_on(session, &[*number], *handle).remove(number)
+            {
+                let mut remaining = self.users_for(*number);
+                remaining.retain(|user| user.find(&holders).is_some());
+                self.still_shared.insert(*number, remaining);
             } else if *error == ServerError::Refused(Refusal::InvalidHandle) {
                 // A server without the key has no share of it.
                 self.still_shared.insert(*number, Vec::new());

@@ -8,6 +8,7 @@ use testutils::process::{Exited, console, run, wait_until};
 
 const ALICE: &str = "loginHSM CU alice crypto123";
 const NOTE: &str = "of the same cluster";
+const IGNORE: &str = "Answer Ignore for the servers that lack the share, or pass --on-refusal ignore\n";
 
 /// Returns a family with the CU carol, in which only servers 0 and 1 share key 6 with bob.
 fn family() -> Family {
@@ -20,6 +21,11 @@ fn family() -> Family {
 /// Runs lines that must succeed, and returns standard error.
 fn as_alice(family: &Family, lines: &str) -> String {
     family.play_with(&[], &format!("{ALICE}\n{lines}\n")).with_code(0).stderr
+}
+
+/// Runs lines of which the last must be refused, and returns standard error.
+fn refused(family: &Family, lines: &str) -> String {
+    family.play_with(&[], &format!("{ALICE}\n{lines}\n")).with_code(1).stderr
 }
 
 /// Returns the commands at the end of the first line that has this text.
@@ -170,32 +176,77 @@ fn the_note_names_an_hsm_that_the_configuration_lacks() {
 }
 
 #[test]
-fn screens_with_the_warnings_of_1_14_2_still_pass() {
-    run(&mut console(&["check", "tests/earlier/1677a0b2-hints.transcript"]), "").with_code(0);
+fn screens_of_earlier_releases_still_pass() {
+    for screen in ["1677a0b2-hints", "1677a0b2-unshare", "1642bc62-unshare"] {
+        run(&mut console(&["check", &format!("tests/earlier/{screen}.transcript")]), "").with_code(0);
+    }
 }
 
 #[test]
-fn a_refused_unshare_names_the_servers_with_the_share_and_how_to_end_it() {
-    let family = family();
-    as_alice(&family, "server 1\nshareKey 6 carol 1\nserver 2\nshareKey 6 carol 1");
-    let unshare =
-        |users: &str| family.play_with(&[], &format!("{ALICE}\nshareKey 6 {users} 0\n")).with_code(1).stderr;
+fn the_advice_after_a_refused_unshare_keeps_a_share_that_has_not_replicated() {
+    let mut family = Family::start();
+    family.play("createUser CU carol crypto123\ncreateUser CU dave crypto123").with_code(0);
+    as_alice(&family, "server 2\nshareKey 6 carol 1");
 
-    let log = unshare("bob,5");
-    assert!(log.contains("Key 6 is shared with user bob on servers 0,1\n"), "{log}");
-    assert!(log.contains("Key 6 is shared with user carol on servers 1,2\n"), "{log}");
-    assert_eq!(servers_sharing_with(&family, "bob"), [0, 1]);
-
+    let log = refused(&family, "shareKey 6 bob,dave,4 0");
+    assert!(log.contains("Key 6 is not shared with user dave on any server\n"), "{log}");
+    assert!(!log.contains(IGNORE), "{log}");
     as_alice(&family, &steps(&log, "so enter"));
+    replicate(&mut family);
 
-    assert!(
-        servers_sharing_with(&family, "bob").is_empty() && servers_sharing_with(&family, "carol").is_empty()
-    );
-    let log = unshare("bob");
-    assert!(
-        log.contains("Key 6 is not shared with user bob on any server\n") && !log.contains("so enter"),
-        "{log}"
-    );
+    assert_eq!(servers_sharing_with(&family, "carol"), [2, 3], "{log}");
+    assert!(servers_sharing_with(&family, "bob").is_empty());
+}
+
+#[test]
+fn the_advice_after_a_refused_unshare_names_ignore_if_some_servers_lack_a_share() {
+    for (options, answers) in [(&["--on-refusal", "ignore"][..], ""), (&[], "I\nI\n")] {
+        let mut family = family();
+        family.play("createUser CU dave crypto123").with_code(0);
+        family.play_on(1, "CU alice crypto123", "shareKey 6 dave 1").with_code(0);
+        as_alice(&family, "server 2\nshareKey 6 carol 1");
+
+        let log = refused(&family, "shareKey 6 bob,6 0");
+        assert!(log.contains("Key 6 is shared with user bob on servers 0,1\n"), "{log}");
+        assert!(log.contains("Key 6 is shared with user dave on servers 2,3\n"), "{log}");
+        assert!(log.contains(IGNORE), "{log}");
+        let lines: String =
+            steps(&log, "so enter").lines().map(|line| [line, "\n", answers].concat()).collect();
+        let configs = family.clusters.iter().map(Cluster::config);
+        run(console(options).arg("--yes").args(configs), &format!("{ALICE}\n{lines}")).with_code(4);
+        replicate(&mut family);
+
+        assert_eq!(servers_sharing_with(&family, "carol"), [2, 3], "{log}");
+        assert!(["bob", "dave"].iter().all(|user| servers_sharing_with(&family, user).is_empty()));
+    }
+}
+
+#[test]
+fn the_advice_in_server_mode_is_for_that_server_alone() {
+    let family = family();
+    let log = refused(&family, "server 1\nshareKey 6 bob,carol 0");
+    assert!(!log.contains(IGNORE), "{log}");
+
+    as_alice(&family, &format!("server 1\n{}", steps(&log, "so enter")));
+
+    assert_eq!(servers_sharing_with(&family, "bob"), [0]);
+}
+
+#[test]
+fn an_unshare_of_the_wrong_user_names_those_who_have_the_key() {
+    let family = family();
+    for (users, finding) in [
+        ("44", "User 44 is not a CU; listUsers shows the IDs"),
+        ("1", "User 1 is not a CU; listUsers shows the IDs"),
+        ("carol", "Key 6 is not shared with user carol on any server"),
+    ] {
+        let log = refused(&family, &format!("shareKey 6 {users} 0"));
+        assert!(log.contains(&format!("{finding}\nOn servers 0-3, the key is shared with bob\n")), "{log}");
+    }
+
+    let log = refused(&family, "server 2\nshareKey 6 bob 0");
+    assert!(log.contains("On server 2, the key is shared with nobody\n"), "{log}");
+    assert_eq!(steps(&refused(&family, "shareKey 6 44,bob 0"), "so enter"), "shareKey 6 bob 0");
 }
 
 #[test]
