@@ -22,6 +22,7 @@ mod restore;
 mod running;
 mod several_hosts;
 mod short_forms;
+mod snapshots;
 mod start;
 mod stop;
 pub(crate) mod storage_failures;

@@ -83,8 +83,11 @@ impl Core {
         hsm.apply_all(&events);
         published.publish(&hsm, &members);
 
+        // A store of an earlier release may be overdue for a snapshot, without which the next start is as slow as this.
+        let compacted = store.compact(&hsm);
+
         let path = store.path().map(Path::to_owned);
-        Ok(Self {
+        let mut core = Self {
             hsm,
             published,
             is_published: true,
@@ -98,7 +101,11 @@ impl Core {
             open_sessions: BTreeMap::new(),
             unauthenticated: AuditCounts::default(),
             counters: Counters::default(),
-        })
+        };
+        if let Err(error) = compacted {
+            core.start_recovery(&error.to_string());
+        }
+        Ok(core)
     }
 
     /// Serves one batch of jobs. Jobs that do not fit stay in the iterator.

@@ -1,0 +1,51 @@
+//! The deletion of a user is slow to replay, so a start replays only a few.
+
+use hsm::Event;
+use hsmd::storage::store::Store;
+use protocol::user::UserId;
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use testutils::cluster::{CO_PASSWORD, Cluster};
+
+const STORE: &str = "hsm0/hsm.redb";
+
+/// Returns the number of deletions of users that the next start of the stopped HSM will replay.
+fn deletions_to_replay(cluster: &Cluster) -> usize {
+    let database = Database::open(cluster.path(STORE)).unwrap();
+    let table = TableDefinition::<u64, &[u8]>::new("history");
+    let history = database.begin_read().unwrap().open_table(table).unwrap();
+    let events = history.iter().unwrap().flat_map(|row| Event::read_stored(row.unwrap().1.value()).unwrap());
+    events.filter(|event| matches!(event, Event::UserDeleted(_))).count()
+}
+
+/// Starts the HSM, creates and deletes this many users, and stops the HSM.
+fn delete_users(cluster: &Cluster, count: usize) {
+    let daemon = cluster.run();
+    if count > 0 {
+        let lines = "createUser CU bob crypto12\ny\ndeleteUser CU bob\n".repeat(count);
+        cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{lines}")).with_code(0);
+    }
+    daemon.signal("-TERM");
+    daemon.end().with_code(0);
+}
+
+#[test]
+fn every_eighth_deletion_causes_a_snapshot_even_across_restarts() {
+    let cluster = Cluster::activated(1);
+    for (deletions, to_replay) in [(7, 7), (2, 1), (17, 2)] {
+        delete_users(&cluster, deletions);
+        assert_eq!(deletions_to_replay(&cluster), to_replay, "after {deletions}");
+    }
+}
+
+#[test]
+fn the_deletions_that_an_earlier_release_has_left_are_replayed_only_once() {
+    let cluster = Cluster::activated(1);
+    let (mut store, _) = Store::open(&cluster.path(STORE)).unwrap();
+    store.commit(&[&[Event::UserDeleted(UserId(9))][..]; 40]).unwrap();
+    drop(store);
+    assert_eq!(deletions_to_replay(&cluster), 40);
+
+    delete_users(&cluster, 0);
+
+    assert_eq!(deletions_to_replay(&cluster), 0);
+}
