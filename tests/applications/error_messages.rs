@@ -111,3 +111,22 @@ fn a_refused_import_names_what_is_wrong_with_the_key() {
         assert_contains_all(error, &[cause]);
     }
 }
+
+/// Depending on the number of spare files, a new connection gets no runtime, no link, or too few links for a key.
+#[test]
+fn the_limit_on_open_files_is_named_instead_of_an_outage() {
+    testutils::needs!("python");
+    let script = r#"for spare in 0 1 2 3 4 5 6 7 8 9; do
+            SPARE_FILES=$spare python3 -B "$PROJECT/tests/applications/file_limit.py"
+        done"#;
+    let output = exec("--nodes 2", script);
+    let is_error = |line: &&str| line.contains("(CKR_DEVICE_ERROR)");
+    let errors: Vec<_> = output.stderr.lines().filter(is_error).collect();
+
+    let failures: usize = output.stdout.lines().map(|count| count.parse::<usize>().unwrap()).sum();
+    assert!(failures > 0 && errors.len() == failures, "{}", output.stdout);
+    for error in errors {
+        assert_contains_all(error, &["limit on open files", "ulimit -n"]);
+        assert!(!error.contains("check that the HSMs"), "{error}");
+    }
+}

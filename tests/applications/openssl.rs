@@ -20,6 +20,7 @@ for_both_interfaces!(
     signs_with_every_key_type_hash_and_padding,
     finds_a_key_by_its_public_key,
     puts_the_reason_for_a_failure_on_the_error_queue,
+    names_the_limit_on_open_files,
     leaves_ordinary_keys_to_openssl,
     serves_tls_from_asynchronous_jobs,
     serves_tls_in_a_process_that_may_start_no_thread,
@@ -100,6 +101,19 @@ fn puts_the_reason_for_a_failure_on_the_error_queue(interface: &str) {
         hsmd fault server all is down
         fails_with 'cloudhsm:.*cannot log in as app' request"#;
     run(interface, "", script);
+}
+
+/// The first limit leaves no descriptors for a connection's runtime. Later limits leave none for its first link, and
+/// none for the second link, without which the key seems to be on too few HSMs.
+fn names_the_limit_on_open_files(interface: &str) {
+    let script = r#"new_key rsa
+        limit=6
+        until (ulimit -Sn $limit && hsm dgst -sign rsa.pem -out signature data) 2>errors; do
+            grep 'cloudhsm:.*limit on open files with `ulimit -n`' errors || { cat errors >&2; exit 1; }
+            limit=$((limit + 1))
+        done"#;
+    let errors = run(interface, "--nodes 2", script);
+    assert!(errors.contains("all servers: ") && errors.contains("server 1("), "{errors}");
 }
 
 fn leaves_ordinary_keys_to_openssl(interface: &str) {

@@ -129,7 +129,7 @@ impl Client {
     /// Adds a new connection to the pool, and lends it to the caller.
     fn grow(&self) -> Result<Lent<(Connection, Runtime)>, Error> {
         let failed = |error: std::io::Error| {
-            Missed(vec![("all servers".to_owned(), ServerError::NotReached(error.to_string()))])
+            Missed(vec![("all servers".to_owned(), ServerError::NotReached(files::os_error_text(&error)))])
         };
         let runtime =
             Builder::new_current_thread().enable_all().build().map_err(failed).map_err(Error::Unreachable)?;

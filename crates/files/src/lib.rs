@@ -414,11 +414,16 @@ pub fn must_be_free(
     }
 }
 
-/// Returns the operating system's message, without Rust's `(os error 21)` suffix.
+/// Returns the operating system's message, without Rust's `(os error 21)` suffix. If the process has run out of file
+/// descriptors, the message also names the limit, because a failed connection does not suggest it.
 #[must_use]
 pub fn os_error_text(error: &io::Error) -> String {
     let text = error.to_string();
-    text.split(" (os error").next().unwrap_or(&text).to_owned()
+    let text = text.split(" (os error").next().unwrap_or(&text);
+    if Errno::from_io_error(error) == Some(Errno::MFILE) {
+        return format!("{text}; raise this process's limit on open files with `ulimit -n`");
+    }
+    text.to_owned()
 }
 
 #[cfg(test)]

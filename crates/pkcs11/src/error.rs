@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use cryptoki_sys::*;
+use rustix::io::Errno;
 
 use client::ops::{Direction, InputError};
 use protocol::Refusal;
@@ -30,8 +31,8 @@ macro_rules! errors {
             /// An HSM has refused the request.
             #[error("{}; {}", .0.text().trim_end_matches('.'), remedy(*.0))]
             Refused(Refusal),
-            /// An HSM that is needed does not respond.
-            #[error("{0}; check that the HSMs are running and reachable, then repeat the call")]
+            /// An HSM that is needed does not respond, or no connection to it can be opened.
+            #[error("{0}{advice}", advice = outage_advice(.0))]
             NoHsm(String),
             /// The caller's buffer is too short. The field is the number of elements that it needs.
             #[error("the buffer is too short; repeat the call with space for {0} elements")]
@@ -184,6 +185,15 @@ impl Error {
             Self::About(subject.to_string(), Box::new(self))
         }
     }
+}
+
+/// Returns what to append to the reason why HSMs were not reached. If the process has run out of file descriptors, the
+/// HSMs are not at fault, and the reason has its own advice. The client passes reasons on only as text.
+fn outage_advice(reason: &str) -> &'static str {
+    if reason.contains(&files::os_error_text(&Errno::MFILE.into())) {
+        return "";
+    }
+    "; check that the HSMs are running and reachable, then repeat the call"
 }
 
 fn remedy(refusal: Refusal) -> &'static str {

@@ -137,7 +137,11 @@ impl Connection {
                 key.holders = found.into_iter().map(|(number, _)| number).collect();
             }
         }
-        if key.is_available(self.settings()) { Ok(()) } else { Err(Error::Unavailable) }
+        if key.is_available(self.settings()) {
+            Ok(())
+        } else {
+            Err(self.unless_out_of_descriptors(Error::Unavailable))
+        }
     }
 
     /// Returns the members on which a token key was not last seen.

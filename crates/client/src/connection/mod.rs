@@ -58,6 +58,8 @@ pub struct Connection {
     cluster: Cluster,
     /// The attempts to reach a member that are in progress, by member number.
     probes: BTreeMap<usize, Probe>,
+    /// The reason for each member whose last probe has failed because the process had no file descriptor left.
+    without_descriptor: BTreeMap<usize, String>,
     /// The client's *epoch*, which counts the logins that have ended, as this connection last saw it. If the client's
     /// epoch differs, the links may still have a login that has ended, and must be reopened.
     epoch: u64,
@@ -68,7 +70,8 @@ pub struct Connection {
 impl Connection {
     pub(crate) fn new(shared: Arc<Shared>, number: usize, interrupt: Interrupt) -> Self {
         let cluster = Cluster::new(Vec::new(), shared.settings.limits, interrupt);
-        Self { shared, number, cluster, probes: BTreeMap::new(), epoch: 0, links_checked: Instant::now() }
+        let (probes, without_descriptor) = Default::default();
+        Self { shared, number, cluster, probes, without_descriptor, epoch: 0, links_checked: Instant::now() }
     }
 
     /// Connects to the current members. Other calls do that when they need it.
@@ -259,7 +262,20 @@ impl Connection {
     }
 
     fn absence_error(&self, number: usize) -> ServerError {
-        ServerError::NotReached(self.shared.state().membership.absence_reason(number))
+        // All connections share a member's health, and one that has a link may have found the member up since.
+        let own_reason = self.without_descriptor.get(&number).cloned();
+        ServerError::NotReached(
+            own_reason.unwrap_or_else(|| self.shared.state().membership.absence_reason(number)),
+        )
+    }
+
+    /// Returns `error`, which says that too few members have a key. But if this connection has no link to a member for
+    /// lack of a file descriptor, the cluster is not at fault, and the result names that cause instead.
+    fn unless_out_of_descriptors(&self, error: Error) -> Error {
+        if self.members().iter().any(|number| self.without_descriptor.contains_key(number)) {
+            return Error::Unreachable(self.missed_besides(&self.ready_members()));
+        }
+        error
     }
 
     /// Returns the replies among these results, or the error of the whole call if there is no reply.

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use rustix::io::Errno;
 use tokio::time::timeout_at;
 
 use super::Connection;
@@ -168,6 +169,7 @@ impl Connection {
 
         let Some((number, ProbeOutcome { detached, outcome, elapsed })) = finished else { return false };
         self.probes.remove(&number);
+        self.without_descriptor.remove(&number);
         if let Some(mut detached) = detached {
             self.cluster.swap_connection(number, &mut detached);
         }
@@ -184,6 +186,10 @@ impl Connection {
                 return self.start_probe(number);
             }
             Err(ServerError::NotReached(reason) | ServerError::NoAnswer(reason)) => {
+                // A failed connection keeps only the text of its error.
+                if reason == files::os_error_text(&Errno::MFILE.into()) {
+                    self.without_descriptor.insert(number, reason.clone());
+                }
                 if elapsed < self.settings().failover_timeout {
                     Observation::Failed(reason)
                 } else {
