@@ -52,7 +52,22 @@ pub(crate) fn actions(some_members: impl Strategy<Value = Vec<usize>>) -> impl S
         5 => (0..3usize, 1..3usize).prop_map(|(to, other)| Action::Exchange { to, from: (to + other) % 3 }),
         1 => (0..3usize).prop_map(Action::Restart),
     ];
-    prop::collection::vec(action, 1..30)
+    // An unshare is refused unless all of its members have the share, so the key begins with some shares.
+    let first_shares = prop::sample::subsequence(&USERS, 2..=3).prop_map(|users| {
+        Vec::from_iter(users.into_iter().map(|user| Action::Run(ALL.to_vec(), Command::Share(user))))
+    });
+    (first_shares, prop::collection::vec(action, 8..30)).prop_map(|(first, rest)| [first, rest].concat())
+}
+
+/// Leaves out each action that would make the key [ambiguous](SharedKey::is_ambiguous), which would waste the case.
+pub(crate) fn without_ambiguity(mut actions: Vec<Action>, earlier_members: &[usize]) -> Vec<Action> {
+    loop {
+        let mut key = SharedKey::new();
+        key.earlier_members.extend(earlier_members);
+        let makes_ambiguous = |action: &Action| key.act(action).is_ok() && key.is_ambiguous;
+        let Some(index) = actions.iter().position(makes_ambiguous) else { return actions };
+        actions.remove(index);
+    }
 }
 
 pub(crate) struct SharedKey {
