@@ -6,14 +6,13 @@
 //! gets outside facts from [`Env`], and requests slow work with [`Verdict::Needs`].
 //!
 //! A *rule* is the code that decides one operation. The modules mirror those of [`protocol`]: an operation's rule is in
-//! the file of the same name.
+//! the file of the same name. The directory `replication` decides between two HSMs' copies of a key.
 
 mod approval;
 mod attestation;
 mod attribute;
 pub mod audit;
 mod audit_counts;
-mod causes;
 mod certificate;
 mod chosen;
 mod cipher;
@@ -39,7 +38,6 @@ mod key_templates;
 mod keys;
 mod lost;
 mod masked;
-mod merge;
 mod mutual_tls;
 mod permission;
 mod persistence;
@@ -56,14 +54,11 @@ mod signature;
 mod stored;
 mod stored_certificate;
 mod template;
-mod timestamp;
 mod token;
-mod tombstones;
 mod totals;
 mod trust;
 mod unlock;
 mod user;
-mod version;
 mod work;
 mod wrap;
 mod zeroize;
@@ -93,17 +88,17 @@ pub use mutual_tls::MutualTlsChange;
 pub use protocol::restriction::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
-pub use replication::{OfferedKey, ReplicationOutcome};
+pub use replication::{
+    History, KeyState, MAX_TOMBSTONES, OfferedKey, ReplicationOutcome, Version, VersionOrder,
+};
 pub use second_factor::Challenge;
 pub use session::SessionId;
 pub use stored::{EVENTS, HsmWithoutCredentials, SNAPSHOT, StoredFormatError};
 pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
-pub use tombstones::MAX_TOMBSTONES;
 pub use totals::Totals;
 pub use unlock::Unlock;
 pub use user::{FIRST_PASSWORD, MAX_USERS, PasswordHash, User, UserName};
-pub use version::{History, KeyState, Version, VersionOrder};
 pub use work::{Material, NewKey, Work, WorkOutput};
 
 use audit::{AuditHead, AuditRecord};
@@ -118,12 +113,11 @@ use key::MAX_SHARED;
 use keys::Keys;
 use lost::LostShares;
 use quorum::MValues;
+use replication::{Histories, Tombstones};
 use second_factor::Challenges;
 use session::Sessions;
 use stored_certificate::StoredCertificates;
 use token::Tokens;
-use tombstones::Tombstones;
-use version::Histories;
 
 /// The state of one HSM: everything that survives a restart, and the open sessions.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

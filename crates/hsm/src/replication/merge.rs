@@ -8,8 +8,10 @@
 
 use std::collections::BTreeSet;
 
-use super::causes::{Access, OperationHash, Step, is_operation_record};
-use super::{CopiedKey, History, Hsm, KeyState, OfferedKey, Version, key_mark};
+use super::history::{Access, History, OperationHash, Step};
+use super::offer::OfferedKey;
+use super::version::{KeyState, Version};
+use crate::{CopiedKey, Hsm, key_mark};
 
 impl Hsm {
     /// Returns the version to accept for an offer that [`Self::order`] finds newer. That is normally the offer itself.
@@ -39,8 +41,8 @@ impl Hsm {
 
         let changes = later.version.changes.saturating_add(1);
         let mut past = History { changes, operation: None, ..later.past.joined(&earlier.past) };
-        past.add(earlier.version);
-        past.add(later.version);
+        past.add_version(earlier.version);
+        past.add_version(later.version);
 
         let (key, state) = match strict_key {
             None => (None, KeyState::DELETED),
@@ -82,28 +84,25 @@ fn covering<'a>(
 /// The deletion may be that of another key with the same handle, so the two histories must have a state in common. The
 /// key may also have been deleted before, and then restored. In that case, only the versions with more changes than
 /// that earlier deletion count.
+///
+/// A timestamp that both histories have counts like a common state. HSMs of earlier releases compare it like one, and a
+/// merge must have the same result on either HSM.
 fn deletes(deletion: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> bool {
-    let restored_from = key
-        .past
-        .versions
-        .iter()
-        .filter(|past| past.state == KeyState::DELETED)
-        .map(|past| past.changes)
-        .max();
+    let earlier_deletions = key.past.earlier_versions().filter(|version| version.state == KeyState::DELETED);
+    let restored_from = earlier_deletions.map(|version| version.changes).max();
     let is_after_restoration =
-        |version: &&Version| restored_from.is_none_or(|changes| version.changes > changes);
-    let is_in_both_histories = |version: &Version| {
-        !is_operation_record(version) && deletion.past.versions.iter().any(|past| past.state == version.state)
-    };
-    deletion.key.is_none()
-        && is_after_restoration(&&deletion.version)
-        && key
-            .past
-            .versions
-            .iter()
-            .chain([&key.version])
-            .filter(is_after_restoration)
-            .any(is_in_both_histories)
+        |version: &Version| restored_from.is_none_or(|changes| version.changes > changes);
+    if deletion.key.is_some() || !is_after_restoration(&deletion.version) {
+        return false;
+    }
+
+    let has_common_state = key
+        .all_versions()
+        .filter(is_after_restoration)
+        .any(|version| deletion.past.earlier_versions().any(|other| other.state == version.state));
+    let has_common_timestamp =
+        key.past.timestamps().any(|timestamp| deletion.past.timestamps().any(|other| other == timestamp));
+    has_common_state || has_common_timestamp
 }
 
 /// Returns a key that allows only what both versions allow, or `None` if their values or owners differ.

@@ -1,4 +1,4 @@
-//! Tombstones: the records that keep a deleted key from coming back.
+//! Tombstones, which keep a deleted key from coming back.
 //!
 //! A deletion spreads through the cluster as a version in the history of the key's handle. That history is dropped once
 //! all HSMs have seen the deletion, but the tombstone remains. It is for one key, identified by a [`KeyRef`], and has
@@ -16,11 +16,10 @@
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::timestamp::{Fate, Timestamp};
-use super::{
-    Accepted, Context, CopiedKey, Decide, Event, History, Hsm, Key, KeyState, OfferedKey, RuleResult,
-    SessionId, Version,
-};
+use super::history::{Fate, History, Timestamp};
+use super::offer::OfferedKey;
+use super::version::{KeyState, Version};
+use crate::{Accepted, Context, CopiedKey, Decide, Event, Hsm, Key, RuleResult, SessionId};
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::KeyHandle;
 use protocol::search::KeyRef;
@@ -31,7 +30,7 @@ pub const MAX_TOMBSTONES: usize = 65_536;
 /// The tombstones of the last [`MAX_TOMBSTONES`] deleted keys.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Stored", into = "Stored")]
-pub(super) struct Tombstones {
+pub(crate) struct Tombstones {
     by_age: Stored,
     /// The time under which each key is found in `by_age`.
     by_key: OrdMap<KeyRef, u64>,
@@ -59,11 +58,11 @@ impl Tombstones {
         self.of_handle(handle).map(|(_, deletion)| deletion.at).max().unwrap_or_default()
     }
 
-    pub(super) fn has_handle(&self, handle: KeyHandle) -> bool {
+    pub(crate) fn has_handle(&self, handle: KeyHandle) -> bool {
         self.of_handle(handle).next().is_some()
     }
 
-    pub(super) fn handles(&self) -> impl Iterator<Item = KeyHandle> {
+    pub(crate) fn handles(&self) -> impl Iterator<Item = KeyHandle> {
         self.by_key.keys().map(|key| key.handle)
     }
 
@@ -119,6 +118,10 @@ impl Deletion {
     fn version(self) -> Version {
         Version { changes: self.changes, state: KeyState::DELETED }
     }
+
+    fn is_in(self, past: &History) -> bool {
+        past.earlier_versions().any(|version| version == self.version())
+    }
 }
 
 impl From<Stored> for Tombstones {
@@ -147,7 +150,7 @@ impl Decide for FenceKey {
 impl Hsm {
     /// Returns whether the commit of a key's creation comes too late, because the key was already deleted, or was
     /// changed on other HSMs.
-    pub(super) fn is_superseded(&self, handle: KeyHandle, key: &Key) -> bool {
+    pub(crate) fn is_superseded(&self, handle: KeyHandle, key: &Key) -> bool {
         let key = self.reference(handle, key);
         self.tombstones.changes_of(key).or(self.fences.changes_of(key)).is_some()
     }
@@ -175,17 +178,17 @@ impl Hsm {
         });
         let deletion = in_history.or(tombstone)?;
 
-        let is_known_deletion = |past: &Version| {
+        let is_known_deletion = |past: Version| {
             past.state == KeyState::DELETED && tombstone.is_some_and(|known| past.changes >= known.changes)
         };
         let is_deleted = match offered.past.restored_at() {
             Some(at) if at > deletion.at => return offered.clone().restored_after(deletion),
             // The deletion is later than the restoration, but may be that of another key with this handle. It applies
             // only if this key has a tombstone, or has the deletion in its own history.
-            Some(_) => tombstone.is_some() || offered.past.versions.contains(&deletion.version()),
+            Some(_) => tombstone.is_some() || deletion.is_in(&offered.past),
             // No time of restoration is recorded. The offer is an old copy, unless its history shows that the key came
             // back after the deletion.
-            None => tombstone.is_some() && !offered.past.versions.iter().any(is_known_deletion),
+            None => tombstone.is_some() && !offered.past.earlier_versions().any(is_known_deletion),
         };
 
         let changes = deletion.changes.max(tombstone.map_or(0, |tombstone| tombstone.changes));
@@ -194,24 +197,24 @@ impl Hsm {
 
     /// Fences a key, and deletes it if this HSM has it only provisionally, that is, not yet committed. A fence is not
     /// stored, because a restart closes the connections on which a late message could arrive.
-    pub(super) fn fence(&mut self, key: KeyRef) {
+    pub(crate) fn fence(&mut self, key: KeyRef) {
         self.fences.insert(key, 0);
         if self.keys.provisional(key.handle).is_some() && self.key_ref(key.handle) == Ok(key) {
             self.delete_key(key.handle);
         }
     }
 
-    pub(super) fn apply_creation(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
+    pub(crate) fn apply_creation(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.with_tombstone(handle, |hsm| {
             hsm.track_changes(&[handle], |hsm| hsm.insert_key(handle, key, session));
         });
     }
 
-    pub(super) fn apply_deletion(&mut self, handle: KeyHandle) {
+    pub(crate) fn apply_deletion(&mut self, handle: KeyHandle) {
         self.with_tombstone(handle, |hsm| hsm.track_changes(&[handle], |hsm| hsm.delete_key(handle)));
     }
 
-    pub(super) fn apply_replicated(&mut self, handle: KeyHandle, key: Option<&Key>, past: &History) {
+    pub(crate) fn apply_replicated(&mut self, handle: KeyHandle, key: Option<&Key>, past: &History) {
         self.with_tombstone(handle, |hsm| hsm.apply_replicated_key(handle, key, past));
     }
 
@@ -242,9 +245,9 @@ impl Hsm {
         if let Some(changes) = self.tombstones.remove(key)
             && self.histories.get(key.handle).is_none()
         {
-            let versions = vec![Version { changes, state: KeyState::DELETED }];
-            self.histories
-                .set(key.handle, History { changes: changes.saturating_add(1), versions, operation: None });
+            let mut past = History { changes: changes.saturating_add(1), ..History::default() };
+            past.add_version(Version { changes, state: KeyState::DELETED });
+            self.histories.set(key.handle, past);
         }
     }
 }
@@ -253,10 +256,10 @@ impl OfferedKey<CopiedKey> {
     /// Returns the key in a new version that succeeds the deletion. Returns `None` if the key was not restored after
     /// the deletion, or if its history already has the deletion.
     fn restored_after(mut self, deletion: Deletion) -> Option<Self> {
-        if self.past.restored_at()? <= deletion.at || self.past.versions.contains(&deletion.version()) {
+        if self.past.restored_at()? <= deletion.at || deletion.is_in(&self.past) {
             return None;
         }
-        self.past.add(deletion.version());
+        self.past.add_version(deletion.version());
         let (version, past) = self.successor(deletion, self.version.state);
         Some(Self { version, past, performed: None, ..self })
     }
@@ -273,7 +276,7 @@ impl OfferedKey<CopiedKey> {
     fn successor(&self, deletion: Deletion, state: KeyState) -> (Version, History) {
         let changes = deletion.changes.max(self.version.changes).saturating_add(1);
         let mut past = History { changes, operation: None, ..self.past.clone() };
-        past.add(self.version);
+        past.add_version(self.version);
         (Version { changes, state }, past)
     }
 }

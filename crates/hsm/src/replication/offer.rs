@@ -1,7 +1,7 @@
-//! Key replication between the HSMs of a cluster: what an HSM offers to the others, and what it accepts from them.
+//! What an HSM offers to the other HSMs of its cluster, and what it accepts from them.
 //!
 //! An HSM offers a key together with its version and history, from which the receiver tells whether the offer is newer
-//! than its own key. See the module `version`.
+//! than its own key. The parent module lists the steps of that decision.
 //!
 //! Users are never replicated. If the receiver lacks the key's owner, or a user that the key is shared with, it does
 //! not accept the key until that user is created.
@@ -10,10 +10,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::audit::{AuditHead, KeyField, LOGIN, LOGOUT, Opcode};
-use super::idempotency::CommittedOperation;
-use super::version::{History, Version, VersionOrder};
-use super::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
+use super::history::History;
+use super::order::VersionOrder;
+use super::version::Version;
+use crate::audit::{AuditHead, KeyField, LOGIN, LOGOUT, Opcode};
+use crate::idempotency::CommittedOperation;
+use crate::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::release::FIRST;
@@ -62,6 +64,11 @@ impl<K> OfferedKey<K> {
     pub fn map<T, E>(self, change: impl FnOnce(K) -> Result<T, E>) -> Result<OfferedKey<T>, E> {
         let Self { handle, version, past, performed, key } = self;
         Ok(OfferedKey { handle, version, past, performed, key: key.map(change).transpose()? })
+    }
+
+    /// Returns the earlier versions and the current version.
+    pub(super) fn all_versions(&self) -> impl Iterator<Item = Version> {
+        self.past.earlier_versions().chain([self.version])
     }
 }
 
@@ -232,7 +239,7 @@ impl Hsm {
     }
 
     /// Returns audit records for commands of the AU, between a login and a logout.
-    pub(super) fn replication_records(
+    pub(crate) fn replication_records(
         &self,
         commands: Vec<(Opcode, Option<(KeyHandle, KeyField)>)>,
         now: u64,

@@ -7,25 +7,11 @@
 //! An HSM makes each new timestamp later than all that it knows for the key. So the HSMs' clocks matter only if one HSM
 //! has not heard of the other's action.
 
-use super::{Decision, Event, History, Hsm, KeyState, Verdict, Version};
+use super::history::{Fate, History, Timestamp};
+use crate::{Decision, Event, Hsm, Verdict};
 use protocol::key::KeyHandle;
 use protocol::masked::{HandleChoice, InsertOutcome, OnConflict};
 use protocol::{Reply, Request};
-
-/// When a key was deleted or restored.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Timestamp {
-    /// The time, in microseconds since the Unix epoch.
-    pub(super) at: u64,
-    pub(super) fate: Fate,
-}
-
-/// What happened to a key. If two timestamps have the same time, the deletion wins, because it is the last variant.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Fate {
-    Restored,
-    Deleted,
-}
 
 impl Hsm {
     /// Returns the events that record when a decision deleted or restored keys. Call this before applying the decision,
@@ -50,7 +36,7 @@ impl Hsm {
 
     /// Records the time in the key's history. The deletion or restoration itself has already been applied, so the
     /// presence of the key tells which of the two it was.
-    pub(super) fn apply_timestamp(&mut self, handle: KeyHandle, at: u64) {
+    pub(crate) fn apply_timestamp(&mut self, handle: KeyHandle, at: u64) {
         let fate = if self.keys.token(handle).is_ok() { Fate::Restored } else { Fate::Deleted };
         let mut past = self.histories.get(handle).cloned().unwrap_or_default();
         past.set_timestamp(Timestamp { at, fate });
@@ -83,50 +69,12 @@ fn restored_keys(request: &Request, reply: &Reply) -> Vec<KeyHandle> {
 impl History {
     /// Returns the time of the last deletion or restoration, or 0 if none is recorded.
     pub(super) fn decided_at(&self) -> u64 {
-        self.timestamp().map_or(0, |timestamp| timestamp.at)
+        self.timestamps().max().map_or(0, |timestamp| timestamp.at)
     }
 
     /// Returns the time of the last restoration, unless a deletion followed it.
     pub(super) fn restored_at(&self) -> Option<u64> {
-        self.timestamp().filter(|timestamp| timestamp.fate == Fate::Restored).map(|timestamp| timestamp.at)
-    }
-
-    pub(super) fn set_timestamp(&mut self, timestamp: Timestamp) {
-        self.versions.retain(|entry| Timestamp::of(entry).is_none());
-        self.add(timestamp.entry());
-    }
-
-    fn timestamp(&self) -> Option<Timestamp> {
-        self.versions.iter().filter_map(Timestamp::of).max()
+        let last = self.timestamps().max()?;
+        (last.fate == Fate::Restored).then_some(last.at)
     }
 }
-
-impl Timestamp {
-    /// Encodes the timestamp as an entry of a key's history. The entry is a version that no key can have, so HSMs of
-    /// earlier releases keep it and pass it on without understanding it.
-    ///
-    /// The entry's change count is `u32::MAX`. Its state has the fate in the first byte, and the time in the last eight
-    /// bytes.
-    fn entry(self) -> Version {
-        let mut state = u128::from(self.at).to_be_bytes();
-        state[0] = match self.fate {
-            Fate::Restored => RESTORED,
-            Fate::Deleted => DELETED,
-        };
-        Version { changes: u32::MAX, state: KeyState(state) }
-    }
-
-    /// Decodes an [`entry`](Self::entry). Returns `None` if the entry is a real version of the key.
-    fn of(entry: &Version) -> Option<Self> {
-        let fate = match (entry.changes, entry.state.0) {
-            (u32::MAX, [RESTORED, ..]) => Fate::Restored,
-            (u32::MAX, [DELETED, ..]) => Fate::Deleted,
-            _ => return None,
-        };
-        Some(Self { at: u64::from_be_bytes(*entry.state.0.last_chunk()?), fate })
-    }
-}
-
-// The values of the first byte of an encoded timestamp.
-const RESTORED: u8 = 1;
-const DELETED: u8 = 2;
