@@ -35,6 +35,7 @@ mod retries;
 mod rules;
 mod second_factor;
 mod shared_key;
+mod shares;
 mod stale_work;
 mod symbolic_crypto;
 mod templates;

@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use data_encoding::HEXLOWER;
 use hsm::{Event, KeyState, Verdict, VersionOrder};
 use proptest::prelude::*;
-use proptest::strategy::ValueTree;
-use proptest::test_runner::TestRunner;
 use protocol::message::OperationId;
 use protocol::user::UserType;
 use protocol::{Refusal, Reply, Request};
@@ -17,7 +15,7 @@ use crate::model::{self};
 
 use crate::members::{Changes, Cluster, KeyChange, Member, step};
 use crate::shared_key::Command::{DeleteUser, Label, Share, Trust, Unshare};
-use crate::shared_key::{ALL, Action, SharedKey, actions, without_ambiguity};
+use crate::shared_key::{ALL, SharedKey};
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
@@ -69,91 +67,6 @@ proptest! {
             }
         }
     }
-
-    #[test]
-    fn no_share_is_lost_if_all_partial_changes_were_made_on_one_member(actions in changes_on_one_member()) {
-        check_that_no_share_is_lost(&actions)?;
-    }
-
-    #[test]
-    fn a_revoked_share_never_returns_unless_it_was_granted_again((actions, earlier) in changes_on_any_members()) {
-        check_that_no_share_returns(&actions, &earlier)?;
-    }
-}
-
-/// What a property has made of a case that does not violate it.
-#[derive(PartialEq)]
-enum Case {
-    Judged,
-    /// The case proves nothing, because the key has become ambiguous, or has no share to keep or to revoke.
-    Skipped,
-}
-
-fn changes_on_one_member() -> impl Strategy<Value = Vec<Action>> {
-    actions(Just(vec![0])).prop_map(|actions| without_ambiguity(actions, &[]))
-}
-
-/// Generates actions, and the members that behave like those of earlier releases.
-fn changes_on_any_members() -> impl Strategy<Value = (Vec<Action>, Vec<usize>)> {
-    (actions(prop::sample::subsequence(ALL, 1..3)), prop::sample::subsequence(ALL, 0..3)).prop_map(
-        |(actions, earlier_members)| (without_ambiguity(actions, &earlier_members), earlier_members),
-    )
-}
-
-fn check_that_no_share_is_lost(actions: &[Action]) -> Result<Case, TestCaseError> {
-    let mut key = SharedKey::new();
-    for action in actions {
-        let before = key.version(0).state;
-        key.act(action)?;
-        if key.is_ambiguous {
-            return Ok(Case::Skipped);
-        }
-        prop_assert!(matches!(action, Action::Run(..)) || key.version(0).state == before, "{action:?}");
-    }
-    let expected = key.shares(0);
-    prop_assert_eq!(&key.settle(), &expected);
-    Ok(if expected.is_empty() { Case::Skipped } else { Case::Judged })
-}
-
-fn check_that_no_share_returns(actions: &[Action], earlier_members: &[usize]) -> Result<Case, TestCaseError> {
-    let mut key = SharedKey::new();
-    key.earlier_members.extend(earlier_members);
-    let mut revoked = BTreeSet::new();
-    for action in actions {
-        match (key.act(action)?, action) {
-            (true, Action::Run(_, Share(user))) => drop(revoked.remove(user)),
-            (true, Action::Run(_, Unshare(user))) => drop(revoked.insert(user)),
-            _ => {}
-        }
-    }
-    // These exchanges are actions, too, so that the key notices if they make it ambiguous.
-    for (to, from) in [(0, 1), (0, 2), (1, 0), (2, 0)] {
-        key.act(&Action::Exchange { to, from })?;
-    }
-    let shares = key.settle();
-    if key.is_ambiguous || revoked.is_empty() {
-        return Ok(Case::Skipped);
-    }
-    prop_assert!(revoked.iter().all(|user| !shares.contains(&user.to_string())), "{shares:?}");
-    Ok(Case::Judged)
-}
-
-/// Returns how many of the same 1,000 cases a property judges.
-fn count_judged<S: Strategy>(cases: &S, check: impl Fn(S::Value) -> Result<Case, TestCaseError>) -> usize {
-    let mut runner = TestRunner::deterministic();
-    let mut judge = || check(cases.new_tree(&mut runner).unwrap().current()).unwrap();
-    (0..1000).filter(|_| judge() == Case::Judged).count()
-}
-
-#[test]
-fn the_properties_of_shares_judge_two_thirds_of_their_cases() {
-    let judged = [
-        count_judged(&changes_on_one_member(), |actions| check_that_no_share_is_lost(&actions)),
-        count_judged(&changes_on_any_members(), |(actions, earlier)| {
-            check_that_no_share_returns(&actions, &earlier)
-        }),
-    ];
-    assert!(judged.iter().all(|count| *count > 666), "{judged:?}");
 }
 
 /// Members of different releases pass these bytes on, and compare the hashes in them. After its change count, a record
@@ -161,7 +74,8 @@ fn the_properties_of_shares_judge_two_thirds_of_their_cases() {
 #[test]
 fn the_records_of_operations_keep_their_encoding() {
     let mut key = SharedKey::new();
-    let (first, shared) = ("002ee86eb672d4795cc6bc82417de283f0", "0133afcc006927bb8ec005459b3246bc8d");
+    let first = "002ee86eb672d4795cc6bc82417de283f0";
+    let shared = "0133afcc006927bb8ec005459b3246bc8d";
     let made = "01ffffffffff019265f16582680506e04c";
     let unchanged = "01ffffffffff0233afcc0091e14cc7a02d";
     // After the unshare, the key has its first state again, and so has the record of the repeated share.

@@ -109,6 +109,35 @@ fn timestamps_keep_their_encoding() {
     }
 }
 
+/// Members of different releases must drop the same entries.
+#[test]
+fn a_timestamp_takes_the_place_of_a_version_in_a_full_history() {
+    let mut drill = Drill::new([false, false]);
+    drill.run_step(Step::Restore(0)).unwrap();
+    (0..=255).chain(0..50).try_for_each(|label| drill.run_step(Step::Relabel(0, label))).unwrap();
+
+    let past = drill.cluster.members[0].hsm().offer(&[drill.handle]).remove(0).past;
+
+    assert_eq!(past.versions[0].changes, u32::MAX, "the timestamp");
+    assert_eq!(past.versions[1].changes, past.changes - 255);
+    assert_eq!(past.versions.len(), 256 + 64);
+}
+
+/// Members of different releases must merge to the same result.
+#[test]
+fn a_deletion_applies_to_a_key_with_which_it_has_only_a_timestamp_in_common() {
+    let mut drill = Drill::new([false, false]);
+    drill.run_step(Step::Restore(0)).unwrap();
+    let member = &mut drill.cluster.members[0];
+    let mut deletion = member.hsm().offer(&[drill.handle]).remove(0);
+    assert_eq!(deletion.past.versions.len(), 1, "the timestamp");
+    (deletion.key, deletion.version.state) = (None, KeyState::DELETED);
+
+    member.world.apply(member.hsm().replicate_keys(vec![deletion], 0).events);
+
+    assert_eq!(member.hsm().version(drill.handle).unwrap().state, KeyState::DELETED);
+}
+
 /// A cluster with one key, a copy of that key, and one clock.
 struct Drill {
     cluster: Cluster,

@@ -46,17 +46,17 @@ pub(crate) fn actions(some_members: impl Strategy<Value = Vec<usize>>) -> impl S
         ]
     };
     let action = prop_oneof![
-        8 => (some_members, command()).prop_map(|(members, command)| Action::Run(members, command)),
-        8 => command().prop_map(|command| Action::Run(ALL.to_vec(), command)),
+        30 => (some_members, command()).prop_map(|(members, command)| Action::Run(members, command)),
+        10 => command().prop_map(|command| Action::Run(ALL.to_vec(), command)),
         1 => user().prop_map(|user| Action::Run(ALL.to_vec(), Command::DeleteUser(user))),
-        5 => (0..3usize, 1..3usize).prop_map(|(to, other)| Action::Exchange { to, from: (to + other) % 3 }),
-        1 => (0..3usize).prop_map(Action::Restart),
+        10 => (0..3usize, 1..3usize).prop_map(|(to, other)| Action::Exchange { to, from: (to + other) % 3 }),
+        2 => (0..3usize).prop_map(Action::Restart),
     ];
-    // An unshare is refused unless all of its members have the share, so the key begins with some shares.
-    let first_shares = prop::sample::subsequence(&USERS, 2..=3).prop_map(|users| {
+    // An unshare is refused unless all of its members have the share, so most keys begin with some shares.
+    let first_shares = prop::sample::subsequence(&USERS, 0..=3).prop_map(|users| {
         Vec::from_iter(users.into_iter().map(|user| Action::Run(ALL.to_vec(), Command::Share(user))))
     });
-    (first_shares, prop::collection::vec(action, 8..30)).prop_map(|(first, rest)| [first, rest].concat())
+    (first_shares, prop::collection::vec(action, 15..35)).prop_map(|(first, rest)| [first, rest].concat())
 }
 
 /// Leaves out each action that would make the key [ambiguous](SharedKey::is_ambiguous), which would waste the case.

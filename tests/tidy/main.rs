@@ -40,7 +40,11 @@ fn the_line_editor_and_files_are_used_in_one_place() {
 /// That list mixes versions, records and timestamps. It is public, so the compiler cannot keep other files from it.
 #[test]
 fn only_one_file_uses_the_raw_entries_of_a_keys_history() {
-    let uses_field = |text: &str| text.split(".versions").skip(1).any(|rest| !rest.starts_with(['(', '_']));
+    let uses_field = |text: &str| {
+        let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        // The methods `versions()` and `earlier_versions()` do not count.
+        code.any(|line| line.split("versions").skip(1).any(|rest| !rest.starts_with(['(', '_'])))
+    };
     let users = sources("crates/hsm/src").into_iter().filter(|(_, text)| uses_field(text));
     assert_eq!(
         Vec::from_iter(users.map(|(path, _)| path)),

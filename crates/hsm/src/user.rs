@@ -268,9 +268,9 @@ impl Hsm {
     pub(super) fn remove_user(&mut self, id: UserId) {
         // Another HSM may share a key with the user, although this HSM has ended that share or has never had it. The
         // deletion then changes the key there, and must count as applied here. This HSM cannot tell which keys those
-        // are, so every key that has ever changed is tracked, too. Without the record of the deletion, replication would
-        // conclude that this HSM has missed a revocation, and withdraw other users' shares. That costs a few
-        // microseconds for each such key, which is why the store writes a snapshot after a few deletions.
+        // are, so every key that has ever changed is tracked, too. Otherwise replication could conclude that this HSM
+        // has missed a revocation, and withdraw other users' shares. The tracking takes a few microseconds for each
+        // key, also when it is replayed, which is why the store writes a snapshot after a few deletions.
         let shared = self.keys.shared_with(id);
         let handles: BTreeSet<_> = shared.into_iter().chain(self.histories.changed_handles()).collect();
         self.track_changes(&Vec::from_iter(handles), |hsm| hsm.erase_user(id));

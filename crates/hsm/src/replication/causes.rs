@@ -48,7 +48,7 @@ impl OfferedKey<CopiedKey> {
         operations.iter().all(|operation| other.has_applied(*operation)).then_some(operations)
     }
 
-    /// Returns whether `other` has missed a revocation of this key, and has a later merge that may hide this fact.
+    /// Returns whether `other` has missed a revocation in this key's history, and has a later merge that may hide that.
     ///
     /// Suppose that HSM A grants and revokes a share, while HSM B sets two labels. After a third label on all HSMs, A
     /// and B have the same version. HSM C has the grant and all three labels, so it covers B's version, and the merge

@@ -12,11 +12,11 @@ use super::version::{KeyState, Version};
 use crate::hash::sha256_of;
 use protocol::message::OperationId;
 
-/// The number of versions that a key remembers, including its first. If another HSM's version is so old that the
-/// history has dropped it, the two HSMs' versions cannot be ordered.
+/// The number of versions that a key remembers. If another HSM's version is so old that the history has dropped it, the
+/// two HSMs' versions cannot be ordered.
 const MAX_VERSIONS: usize = 256;
 
-/// The number of records that a key remembers of operations that have changed it, and also of those that have not.
+/// The number of records that a key remembers for each kind of [`Effect`].
 const MAX_RECORDS: usize = 64;
 
 /// The earlier versions of a key.
@@ -88,19 +88,20 @@ pub(super) enum Fate {
 }
 
 impl History {
-    /// Returns the earlier versions of the key, in the order in which they were added.
+    /// Returns the earlier versions of the key.
     pub(super) fn earlier_versions(&self) -> impl DoubleEndedIterator<Item = Version> {
-        let is_version = |entry: &&Version| Record::of(entry).is_none() && Timestamp::of(entry).is_none();
+        let is_version =
+            |entry: &&Version| Record::decode(entry).is_none() && Timestamp::decode(entry).is_none();
         self.versions.iter().filter(is_version).copied()
     }
 
     pub(super) fn records(&self) -> impl Iterator<Item = Record> {
-        self.versions.iter().filter_map(Record::of)
+        self.versions.iter().filter_map(Record::decode)
     }
 
     /// Returns the timestamps. A history that was [joined](Self::joined) has those of both histories.
     pub(super) fn timestamps(&self) -> impl Iterator<Item = Timestamp> {
-        self.versions.iter().filter_map(Timestamp::of)
+        self.versions.iter().filter_map(Timestamp::decode)
     }
 
     /// Returns whether one of the earlier versions [counts as](Version::counts_as) `version`.
@@ -119,29 +120,29 @@ impl History {
         } else {
             Effect::Made(step.hash(), access)
         };
-        self.add(Record { operation, changes: step.to.changes, effect }.entry());
+        self.add(Record { operation, changes: step.to.changes, effect }.encode());
     }
 
     /// An [`Effect::Unchanged`] counts only while the key has the recorded state. So when this HSM makes a step, the
     /// records that have the state before the step get the state after it.
     pub(super) fn carry_records_over(&mut self, step: Step) {
         for entry in &mut self.versions {
-            if let Some(record) = Record::of(entry)
+            if let Some(record) = Record::decode(entry)
                 && record.effect == Effect::unchanged(step.from.state)
             {
-                *entry = Record { effect: Effect::unchanged(step.to.state), ..record }.entry();
+                *entry = Record { effect: Effect::unchanged(step.to.state), ..record }.encode();
             }
         }
     }
 
     /// Replaces all timestamps by this one.
     pub(super) fn set_timestamp(&mut self, timestamp: Timestamp) {
-        self.versions.retain(|entry| Timestamp::of(entry).is_none());
-        self.add(timestamp.entry());
+        self.versions.retain(|entry| Timestamp::decode(entry).is_none());
+        self.add(timestamp.encode());
     }
 
-    /// Returns this history with the entries of `other` added. The entries are sorted by their change counts first, so
-    /// that the limits drop the oldest, and both HSMs get the same list.
+    /// Returns a history with the entries of both histories, and with the `changes` and `operation` of this one. The
+    /// entries are added in sorted order, so that the limits drop the oldest, and both HSMs get the same list.
     pub(super) fn joined(&self, other: &Self) -> Self {
         let mut past = Self { changes: self.changes, operation: self.operation, versions: Vec::new() };
         let mut entries: Vec<_> = self.versions.iter().chain(&other.versions).copied().collect();
@@ -154,7 +155,7 @@ impl History {
     fn add(&mut self, entry: Version) {
         self.versions.retain(|known| *known != entry);
         self.versions.push(entry);
-        match Record::of(&entry) {
+        match Record::decode(&entry) {
             Some(record) => self.limit_records(record.effect),
             None => self.limit_versions(),
         }
@@ -166,7 +167,7 @@ impl History {
     /// are limited separately, so that those records do not push out the records of changes.
     fn limit_records(&mut self, effect: Effect) {
         let is_same_kind = |entry: &Version| {
-            Record::of(entry)
+            Record::decode(entry)
                 .is_some_and(|record| mem::discriminant(&record.effect) == mem::discriminant(&effect))
         };
         if self.versions.iter().filter(|entry| is_same_kind(entry)).count() > MAX_RECORDS
@@ -176,16 +177,17 @@ impl History {
         }
     }
 
-    /// Drops the second oldest version if there is one too many. The oldest must stay, because it identifies the key
-    /// that a deletion belongs to.
+    /// Drops the second oldest version if there is one too many. The oldest stays, because it identifies the key that a
+    /// deletion belongs to.
     ///
-    /// A timestamp counts as a version here, so it can be the entry that stays, or the one that is dropped. Earlier
-    /// releases count it, too, and a history that is replayed from their events must be the history that they have sent.
+    /// A timestamp counts as a version here. So it can be dropped, or can stay in place of the oldest version. Earlier
+    /// releases count it, too, and all releases must drop the same entry.
     fn limit_versions(&mut self) {
         if self.versions.len() <= MAX_VERSIONS {
             return;
         }
-        let mut versions = self.versions.iter().enumerate().filter(|(_, entry)| Record::of(entry).is_none());
+        let mut versions =
+            self.versions.iter().enumerate().filter(|(_, entry)| Record::decode(entry).is_none());
         if versions.clone().count() > MAX_VERSIONS
             && let Some((second_oldest, _)) = versions.nth(1)
         {
@@ -218,7 +220,7 @@ impl Record {
     ///
     /// An HSM of an earlier release takes the entry for a version, and compares the entry's change count with that of a
     /// deletion. So the entry has the key's real change count, whereas the entry of a timestamp has `u32::MAX`.
-    fn entry(self) -> Version {
+    fn encode(self) -> Version {
         let (tag, detail) = match self.effect {
             Effect::Made(step, Access::Kept) => (MADE, step),
             Effect::Made(step, Access::Revoked) => (REVOKED, step),
@@ -231,8 +233,8 @@ impl Record {
         Version { changes: self.changes, state: KeyState(state) }
     }
 
-    /// Decodes an [`entry`](Self::entry). Returns `None` for any other entry.
-    fn of(entry: &Version) -> Option<Self> {
+    /// Returns `None` if the entry is of another kind.
+    fn decode(entry: &Version) -> Option<Self> {
         let (tag, rest) = entry.state.0.split_first_chunk()?;
         let effect = match *tag {
             MADE => Effect::Made(*rest.first_chunk()?, Access::Kept),
@@ -252,7 +254,7 @@ const REVOKED: [u8; 6] = [0xff, 0xff, 0xff, 0xff, 0xff, 3];
 impl Timestamp {
     /// Encodes the timestamp as an entry of a history. The entry's change count is `u32::MAX`. Its state has the fate
     /// in the first byte, and the time in the last eight bytes.
-    fn entry(self) -> Version {
+    fn encode(self) -> Version {
         let mut state = u128::from(self.at).to_be_bytes();
         state[0] = match self.fate {
             Fate::Restored => RESTORED,
@@ -261,8 +263,8 @@ impl Timestamp {
         Version { changes: u32::MAX, state: KeyState(state) }
     }
 
-    /// Decodes an [`entry`](Self::entry). Returns `None` for any other entry.
-    fn of(entry: &Version) -> Option<Self> {
+    /// Returns `None` if the entry is of another kind.
+    fn decode(entry: &Version) -> Option<Self> {
         let fate = match (entry.changes, entry.state.0) {
             (u32::MAX, [RESTORED, ..]) => Fate::Restored,
             (u32::MAX, [DELETED, ..]) => Fate::Deleted,

@@ -32,7 +32,9 @@ impl Hsm {
     pub(super) fn merged(&self, theirs: OfferedKey<CopiedKey>) -> Option<OfferedKey<CopiedKey>> {
         let handle = theirs.handle;
         let own = self.offer(&[handle]).pop()?;
+        // Concurrent versions have no order in time. Here the one with more changes counts as later, on either HSM.
         let (later, earlier) = if own.version > theirs.version { (own, theirs) } else { (theirs, own) };
+        // A key of `None` is a deleted key.
         let strict_key = match (&later.key, &earlier.key) {
             (Some(later), Some(earlier)) => Some(restricted(later.clone(), earlier)?),
             _ if deletes(&later, &earlier) || deletes(&earlier, &later) => None,

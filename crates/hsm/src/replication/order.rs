@@ -38,7 +38,7 @@ impl Hsm {
     /// that is merely behind has none, even if it still has a key whose deletion has left the histories.
     #[must_use]
     pub fn lacks_key_changes_of(&self, other: &Self) -> bool {
-        // The other member may know of a deletion only by its lasting tombstone, and then has no version of that key.
+        // The other member may know of a deletion only by its tombstone, and then has no version of that key.
         let only_here = self.keys.tokens().map(|(handle, _)| *handle).filter(|it| !other.has_token(*it));
         let mut handles = other.keys.tokens().map(|(handle, _)| *handle).chain(only_here);
         handles.any(|handle| self.lacks_change_of(other, handle))

@@ -178,8 +178,9 @@ impl Hsm {
         });
         let deletion = in_history.or(tombstone)?;
 
-        let is_known_deletion = |past: Version| {
-            past.state == KeyState::DELETED && tombstone.is_some_and(|known| past.changes >= known.changes)
+        let is_known_deletion = |version: Version| {
+            version.state == KeyState::DELETED
+                && tombstone.is_some_and(|known| version.changes >= known.changes)
         };
         let is_deleted = match offered.past.restored_at() {
             Some(at) if at > deletion.at => return offered.clone().restored_after(deletion),

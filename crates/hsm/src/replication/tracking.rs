@@ -151,8 +151,8 @@ impl Hsm {
 }
 
 impl Access {
-    /// The key's other permissions are left out on purpose. In 40,000 random runs of a model, counting their withdrawal
-    /// as a revocation kept no further revocation, and lost 22 more grants.
+    /// Returns `Revoked` if a share or the trust has ended. Permissions such as `encrypt` are left out on purpose: in
+    /// simulations, including them saved no further revocation, and made replication lose more grants.
     fn between(before: &Key, after: &Key) -> Self {
         let keeps_trust = after.attributes.trusted || !before.attributes.trusted;
         if keeps_trust && after.shared_with.is_superset(&before.shared_with) {

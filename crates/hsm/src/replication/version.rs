@@ -33,7 +33,7 @@ pub struct Version {
 }
 
 impl Version {
-    /// Returns whether a key that has had this version has thereby had the version `other`.
+    /// Returns whether this version, if a history has it, shows that the key has had the version `other`.
     ///
     /// A copy from `syncKey` or a backup counts its changes from 0 again, so if `other` has 0 changes, only the states
     /// are compared. Otherwise the change counts must match, too, because a revocation can return a key to an earlier

@@ -44,7 +44,7 @@ pub struct Store {
     watched_file: Option<File>,
     /// The number of the last decision that was committed.
     last: u64,
-    /// The [`replay_cost`] of the decisions after the newest snapshot.
+    /// The number of decisions after the newest snapshot.
     since_snapshot: u64,
 }
 
@@ -93,12 +93,9 @@ pub enum StoreError {
 const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd cluster remove-member` and \
     `add-member`; otherwise copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
 
-/// The number of ordinary decisions between snapshots. Replaying this many at startup takes tens of milliseconds.
+/// The number of decisions between snapshots. Replaying this many at startup usually takes tens of
+/// milliseconds. Each deletion of a user among them adds a few microseconds for every key that has ever changed.
 const SNAPSHOT_EVERY: u64 = 4096;
-
-/// The number of ordinary decisions that the deletion of a user counts as. A deletion visits every key that has ever
-/// changed, so on a full HSM, it takes about as long to replay as a snapshot takes to write.
-const USER_DELETION_COST: u64 = SNAPSHOT_EVERY / 8;
 
 impl Store {
     /// Returns the path of the store's file, if it has one.
@@ -135,7 +132,7 @@ impl Store {
         let transaction = self.begin_write()?;
         write_rows(&transaction, &rows)?;
         self.finish_write(transaction)?;
-        self.since_snapshot += decisions.iter().copied().map(replay_cost).sum::<u64>();
+        self.since_snapshot = self.since_snapshot.saturating_add(last.saturating_sub(self.last));
         self.last = last;
         Ok(())
     }
@@ -190,11 +187,6 @@ impl Store {
         transaction.commit().map_err(failed)?;
         self.refuse_if_deleted()
     }
-}
-
-/// Returns how much a decision counts towards the next snapshot.
-fn replay_cost(events: &[Event]) -> u64 {
-    if events.iter().any(|event| matches!(event, Event::UserDeleted(_))) { USER_DELETION_COST } else { 1 }
 }
 
 /// Begins a two-phase transaction.
