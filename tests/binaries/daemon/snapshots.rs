@@ -5,6 +5,9 @@ use hsmd::storage::store::Store;
 use protocol::user::UserId;
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::environment::clean_command;
+use testutils::privileges::may_unshare;
+use testutils::process::{program_path, run};
 
 const STORE: &str = "hsm0/hsm.redb";
 
@@ -37,15 +40,37 @@ fn every_eighth_deletion_causes_a_snapshot_even_across_restarts() {
     }
 }
 
-#[test]
-fn the_deletions_that_an_earlier_release_has_left_are_replayed_only_once() {
+/// Returns a cluster whose store has 40 deletions and no snapshot, as an earlier release would leave it.
+fn overdue_cluster() -> Cluster {
     let cluster = Cluster::activated(1);
     let (mut store, _) = Store::open(&cluster.path(STORE)).unwrap();
     store.commit(&[&[Event::UserDeleted(UserId(9))][..]; 40]).unwrap();
-    drop(store);
+    cluster
+}
+
+#[test]
+fn the_deletions_that_an_earlier_release_has_left_are_replayed_only_once() {
+    let cluster = overdue_cluster();
     assert_eq!(deletions_to_replay(&cluster), 40);
 
     delete_users(&cluster, 0);
 
     assert_eq!(deletions_to_replay(&cluster), 0);
+}
+
+#[test]
+fn deletions_cause_no_snapshot_that_might_fill_the_disk() {
+    if !may_unshare(&["--mount"]) {
+        return;
+    }
+    let cluster = overdue_cluster();
+    let disk = tempfile::tempdir().unwrap();
+    let script = r#"mount -t tmpfs -o size=16m small "$2" && cp -R --preserve=mode "$1" "$2/cluster" &&
+        "$0" start "$2/cluster" && "$0" stop "$2/cluster" && cp "$2/cluster/$3" "$1/$3""#;
+    let mut command = clean_command("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", script]).arg(program_path("hsmd"));
+
+    run(command.arg(cluster.path("")).arg(disk.path()).arg(STORE), "").with_code(0);
+
+    assert_eq!(deletions_to_replay(&cluster), 40);
 }

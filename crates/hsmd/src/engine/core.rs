@@ -83,7 +83,7 @@ impl Core {
         hsm.apply_all(&events);
         published.publish(&hsm, &members);
 
-        // A store of an earlier release may be overdue for a snapshot, without which the next start is as slow as this.
+        // An earlier release may have left many deletions of users. A snapshot keeps the next start from replaying them.
         let compacted = store.compact(&hsm);
 
         let path = store.path().map(Path::to_owned);

@@ -27,6 +27,11 @@ pub fn check_writable(store: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
+/// Returns the free bytes on a file's disk, or `None` if the system does not tell.
+pub(super) fn free_space(file: &Path) -> Option<u64> {
+    rustix::fs::statvfs(file).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
 /// Rewrites a file in place and syncs it.
 ///
 /// After a failed sync, Linux keeps the unwritten pages in its cache and marks them clean: reads return them,

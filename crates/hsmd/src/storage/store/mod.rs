@@ -28,6 +28,7 @@ use std::path::{Path, PathBuf};
 
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase, WriteTransaction};
 
+use super::disk;
 use files::os_error_text;
 use hsm::{EVENTS, Event, Hsm};
 use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot};
@@ -46,6 +47,8 @@ pub struct Store {
     last: u64,
     /// The number of decisions after the newest snapshot.
     since_snapshot: u64,
+    /// How many of those decisions have deleted a user.
+    user_deletions: usize,
 }
 
 /// How commits are written.
@@ -93,9 +96,16 @@ pub enum StoreError {
 const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd cluster remove-member` and \
     `add-member`; otherwise copy the whole directory back, or make new HSMs from a backup with `hsmd restore`";
 
-/// The number of decisions between snapshots. Replaying this many at startup usually takes tens of
-/// milliseconds. Each deletion of a user among them adds a few microseconds for every key that has ever changed.
+/// The number of decisions between snapshots. Replaying this many at startup usually takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
+
+/// The number of deletions of users that make a snapshot due early. Each deletion visits every key that has ever
+/// changed, and so can take longer to replay than thousands of other decisions.
+const MAX_USER_DELETIONS: usize = 8;
+
+/// The free bytes that an early snapshot needs, which is several times the snapshot of a full HSM. A snapshot that
+/// fills the disk stops all changes, and a faster start is not worth that.
+const EARLY_SNAPSHOT_SPACE: u64 = 256 * 1024 * 1024;
 
 impl Store {
     /// Returns the path of the store's file, if it has one.
@@ -133,17 +143,20 @@ impl Store {
         write_rows(&transaction, &rows)?;
         self.finish_write(transaction)?;
         self.since_snapshot = self.since_snapshot.saturating_add(last.saturating_sub(self.last));
+        self.user_deletions += decisions.iter().filter(|events| deletes_user(events)).count();
         self.last = last;
         Ok(())
     }
 
-    /// Writes a snapshot and deletes the history before it, if enough decisions have accumulated.
+    /// Writes a snapshot and deletes the history before it, if enough decisions or deletions of users have accumulated.
     ///
     /// # Errors
     ///
     /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
-        if self.since_snapshot < SNAPSHOT_EVERY {
+        let has_space = |path| disk::free_space(path).is_some_and(|free| free >= EARLY_SNAPSHOT_SPACE);
+        let is_due_early = self.user_deletions >= MAX_USER_DELETIONS && self.path().is_none_or(has_space);
+        if self.since_snapshot < SNAPSHOT_EVERY && !is_due_early {
             return Ok(());
         }
         // Use one transaction, so that a crash leaves either the old history or the snapshot.
@@ -161,6 +174,7 @@ impl Store {
             .map_err(failed)?;
         self.finish_write(transaction)?;
         self.since_snapshot = 0;
+        self.user_deletions = 0;
         Ok(())
     }
 
@@ -187,6 +201,10 @@ impl Store {
         transaction.commit().map_err(failed)?;
         self.refuse_if_deleted()
     }
+}
+
+fn deletes_user(events: &[Event]) -> bool {
+    events.iter().any(|event| matches!(event, Event::UserDeleted(_)))
 }
 
 /// Begins a two-phase transaction.

@@ -21,7 +21,7 @@ use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::quiet_panics::catch_quietly;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
-use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletion, failed};
+use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletes_user, deletion, failed};
 use crate::storage::disk;
 use hsm::{Event, Hsm, StoredFormatError};
 
@@ -183,7 +183,7 @@ impl Store {
             None => None,
         };
         let (last_in_snapshot, mut hsm) = newest_snapshot(&transaction)?;
-        let last = replay(&transaction, last_in_snapshot, &mut hsm)?;
+        let (last, user_deletions) = replay(&transaction, last_in_snapshot, &mut hsm)?;
         if let Some(journal) = journal {
             journal.verify(&transaction, &hsm)?;
             transaction.commit().map_err(failed)?;
@@ -192,7 +192,7 @@ impl Store {
         }
         let path = path.map(Path::to_owned);
         let since_snapshot = last.saturating_sub(last_in_snapshot);
-        Ok((Self { database, mode, path, watched_file: None, last, since_snapshot }, hsm))
+        Ok((Self { database, mode, path, watched_file: None, last, since_snapshot, user_deletions }, hsm))
     }
 }
 
@@ -204,14 +204,17 @@ fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> 
     Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(decode_error(number.value()))?))
 }
 
-/// Applies the decisions after `last`, and returns the number of the last one applied.
-fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<u64, StoreError> {
+/// Applies the decisions after `last`. Returns the number of the last one applied, and how many have deleted a user.
+fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<(u64, usize), StoreError> {
+    let mut user_deletions = 0;
     for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
         let (number, events) = row.map_err(failed)?;
         last = number.value();
-        hsm.apply_all(&Event::read_stored(events.value()).map_err(decode_error(last))?);
+        let events = Event::read_stored(events.value()).map_err(decode_error(last))?;
+        hsm.apply_all(&events);
+        user_deletions += usize::from(deletes_user(&events));
     }
-    Ok(last)
+    Ok((last, user_deletions))
 }
 
 /// Writes the first decision of a new store.
