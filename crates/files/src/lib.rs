@@ -415,7 +415,7 @@ pub fn must_be_free(
 }
 
 /// Returns the operating system's message, without Rust's `(os error 21)` suffix. If the process has run out of file
-/// descriptors, the message also names the limit, because a failed connection does not suggest it.
+/// descriptors, the message also says which limit to raise.
 #[must_use]
 pub fn os_error_text(error: &io::Error) -> String {
     let text = error.to_string();

@@ -70,12 +70,14 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
     let lacks_key = |number: usize| {
         session.tally.latest_failure(number) == Some(&ServerError::Refused(Refusal::InvalidHandle))
     };
-    let (known, unknown): (Vec<usize>, Vec<usize>) =
+    let (answered, unknown): (Vec<usize>, Vec<usize>) =
         scope.into_iter().partition(|number| with_key.contains(number) || lacks_key(*number));
     let is_everywhere = with_key == session.cluster.server_numbers();
-    let checked = if is_everywhere { "any server".to_owned() } else { format_servers(&with_key) };
+    let where_checked = if is_everywhere { "any server".to_owned() } else { format_servers(&with_key) };
 
-    let (mut lines, mut commands, mut needs_ignore) = (Vec::new(), Vec::new(), false);
+    let mut lines = Vec::new();
+    let mut commands = Vec::new();
+    let mut needs_ignore = false;
     for user in users {
         let names = crypto_user_names(user, &lists);
         let [name] = names.as_slice() else {
@@ -86,11 +88,11 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
         let with_share: Vec<usize> = with_share.map(|(number, _)| *number).collect();
         let command = format!("shareKey {handle} {name} 0");
         if with_share.is_empty() {
-            lines.push(format!("Key {handle} is not shared with user {name} on {checked}"));
+            lines.push(format!("Key {handle} is not shared with user {name} on {where_checked}"));
         } else if !commands.contains(&command) {
             lines.push(format!("Key {handle} is shared with user {name} on {}", format_servers(&with_share)));
             commands.push(command);
-            needs_ignore = needs_ignore || with_share != known;
+            needs_ignore = needs_ignore || with_share != answered;
         }
     }
 

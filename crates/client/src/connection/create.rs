@@ -116,7 +116,7 @@ impl Connection {
         }
 
         self.roll_back(&keys).await?;
-        Err(self.unless_out_of_descriptors(Error::TooFewCopies(possible_copies)))
+        Err(self.descriptor_error_or(Error::TooFewCopies(possible_copies)))
     }
 
     /// Returns these keys as masked objects. `holder` says which member to ask, and how long to wait for it.

@@ -140,7 +140,7 @@ impl Connection {
         if key.is_available(self.settings()) {
             Ok(())
         } else {
-            Err(self.unless_out_of_descriptors(Error::Unavailable))
+            Err(self.descriptor_error_or(Error::Unavailable))
         }
     }
 

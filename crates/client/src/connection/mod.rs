@@ -70,8 +70,15 @@ pub struct Connection {
 impl Connection {
     pub(crate) fn new(shared: Arc<Shared>, number: usize, interrupt: Interrupt) -> Self {
         let cluster = Cluster::new(Vec::new(), shared.settings.limits, interrupt);
-        let (probes, without_descriptor) = Default::default();
-        Self { shared, number, cluster, probes, without_descriptor, epoch: 0, links_checked: Instant::now() }
+        Self {
+            shared,
+            number,
+            cluster,
+            probes: BTreeMap::new(),
+            without_descriptor: BTreeMap::new(),
+            epoch: 0,
+            links_checked: Instant::now(),
+        }
     }
 
     /// Connects to the current members. Other calls do that when they need it.
@@ -269,9 +276,9 @@ impl Connection {
         )
     }
 
-    /// Returns `error`, which says that too few members have a key. But if this connection has no link to a member for
-    /// lack of a file descriptor, the cluster is not at fault, and the result names that cause instead.
-    fn unless_out_of_descriptors(&self, error: Error) -> Error {
+    /// `error` says that too few members have a key. If this connection lacks a file descriptor for its link to a member,
+    /// the cluster is not at fault, so this returns an error with that cause. Otherwise it returns `error`.
+    fn descriptor_error_or(&self, error: Error) -> Error {
         if self.members().iter().any(|number| self.without_descriptor.contains_key(number)) {
             return Error::Unreachable(self.missed_besides(&self.ready_members()));
         }
