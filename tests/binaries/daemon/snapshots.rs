@@ -74,3 +74,14 @@ fn deletions_cause_no_snapshot_that_might_fill_the_disk() {
 
     assert_eq!(deletions_to_replay(&cluster), 40);
 }
+
+#[test]
+fn deletions_cause_no_snapshot_that_might_pass_the_limit_on_file_size() {
+    let cluster = overdue_cluster();
+    let script = r#"ulimit -f 32000 && "$0" start "$1" && "$0" stop "$1""#;
+
+    run(clean_command("sh").args(["-c", script]).arg(program_path("hsmd")).arg(cluster.path("")), "")
+        .with_code(0);
+
+    assert_eq!(deletions_to_replay(&cluster), 40);
+}

@@ -276,8 +276,8 @@ impl Connection {
         )
     }
 
-    /// `error` says that too few members have a key. If this connection lacks a file descriptor for its link to a member,
-    /// the cluster is not at fault, so this returns an error with that cause. Otherwise it returns `error`.
+    /// `error` says that too few members have a key. If this connection lacks a file descriptor for a link, it may have
+    /// missed a copy of the key, so this returns an error with that cause. Otherwise it returns `error`.
     fn descriptor_error_or(&self, error: Error) -> Error {
         if self.members().iter().any(|number| self.without_descriptor.contains_key(number)) {
             return Error::Unreachable(self.missed_besides(&self.ready_members()));

@@ -14,7 +14,8 @@
 //! 2. If one HSM has the key and the other has deleted it, an old copy does not come back ([`tombstones`]), and the
 //!    later of a deletion and a restoration wins ([`timestamp`]). If either rule applies, go to step 5.
 //! 3. An offer whose history has this HSM's version is newer, and wins. But suppose that this HSM has revoked a share
-//!    or the trust, and the other HSM has merged without applying that operation. Then step 4 is tried first.
+//!    or the trust, and the other HSM has merged without applying that operation. Then the offer wins only if step 4
+//!    cannot merge the two.
 //! 4. Otherwise the versions are concurrent ([`merge`]). Two different keys with one handle both stay as they are. A
 //!    deletion beats a change. One version *covers* the other if its HSM has applied all the operations that have
 //!    changed the other ([`causes`]). If exactly one version covers the other, it wins. If not, the merged key allows

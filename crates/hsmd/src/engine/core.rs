@@ -83,7 +83,7 @@ impl Core {
         hsm.apply_all(&events);
         published.publish(&hsm, &members);
 
-        // An earlier release may have left many deletions of users. A snapshot keeps the next start from replaying them.
+        // An earlier release may have left many deletions of users. A snapshot spares the next start their replay.
         let compacted = store.compact(&hsm);
 
         let path = store.path().map(Path::to_owned);

@@ -5,6 +5,8 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use rustix::process::{Resource, getrlimit};
+
 #[expect(deprecated, reason = "keeps the earlier path")]
 pub use crate::deprecated::must_take_writes;
 
@@ -27,9 +29,13 @@ pub fn check_writable(store: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Returns the free bytes on a file's disk, or `None` if the system does not tell.
-pub(super) fn free_space(file: &Path) -> Option<u64> {
-    rustix::fs::statvfs(file).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+/// Returns by how many bytes a file can grow, before it fills its disk or reaches the process's limit on the size of
+/// files. Returns `None` if the system does not tell.
+pub(super) fn space_to_grow(file: &Path) -> Option<u64> {
+    let disk = rustix::fs::statvfs(file).ok()?;
+    let max_length = getrlimit(Resource::Fsize).current.unwrap_or(u64::MAX);
+    let below_limit = max_length.saturating_sub(fs::metadata(file).ok()?.len());
+    Some(below_limit.min(disk.f_bavail.saturating_mul(disk.f_frsize)))
 }
 
 /// Rewrites a file in place and syncs it.

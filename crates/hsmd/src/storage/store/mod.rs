@@ -154,7 +154,7 @@ impl Store {
     ///
     /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
-        let has_space = |path| disk::free_space(path).is_some_and(|free| free >= EARLY_SNAPSHOT_SPACE);
+        let has_space = |path| disk::space_to_grow(path).is_some_and(|free| free >= EARLY_SNAPSHOT_SPACE);
         let is_due_early = self.user_deletions >= MAX_USER_DELETIONS && self.path().is_none_or(has_space);
         if self.since_snapshot < SNAPSHOT_EVERY && !is_due_early {
             return Ok(());
