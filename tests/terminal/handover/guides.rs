@@ -8,8 +8,9 @@ use testutils::terminal::Session;
 
 use super::{CONFIRMATION, Home, assert_has, enter, quit, wait_for_handover};
 
+/// Returns the indented lines of a page, except those in its fenced blocks.
 fn indented_lines(page: &str) -> Vec<&str> {
-    page.lines().filter_map(|line| line.strip_prefix("    ")).collect()
+    page.split("```").step_by(2).flat_map(str::lines).filter_map(|line| line.strip_prefix("    ")).collect()
 }
 
 /// Runs the commands of a page in a shell, in the directory of the test.
