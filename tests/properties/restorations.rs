@@ -10,6 +10,7 @@ use wire::frame::encode;
 
 use crate::key_users::ALICE;
 use crate::members::{Cluster, KeyChange, deletions};
+use crate::sequences::last_outcome;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
@@ -80,6 +81,19 @@ fn a_clock_that_is_ahead_undoes_a_restoration_but_not_its_repetition() {
         drill.exists = is_kept;
         drill.run_step(Step::Settle).unwrap();
         [Step::Restore(0), Step::Settle].into_iter().try_for_each(|step| drill.run_step(step)).unwrap();
+    }
+}
+
+/// A limit that docs/clients/guarantees.md states.
+#[test]
+fn a_restoration_is_lost_after_255_changes_that_the_other_members_have_not_taken() {
+    let waits_for_bob = "1 deleteUser bob; 0 restore; 1 pull 0; 0 pull 1";
+    for restoration in ["0 restore", waits_for_bob] {
+        for (changes, is_lost) in [(254, false), (255, true)] {
+            let outcome =
+                last_outcome(&format!("012 create; 012 delete; {restoration}; 0 labels {changes}; 1 pull 0"));
+            assert_eq!(outcome.contains("deleted"), is_lost, "{restoration}, {changes}: {outcome}");
+        }
     }
 }
 
