@@ -1,31 +1,38 @@
 //! Which changes of a key count as revocations, and where replication can still undo one.
 
-use hsm::KeyState;
+use hsm::Version;
 use wire::frame::encode;
 
-use crate::sequences::last_outcome;
-use crate::shared_key::Command::{Label, Share, Trust, Unshare};
+use crate::restrictions::HANDLE;
+use crate::sequences::{Replay, last_outcome};
+use crate::shared_key::Command::{Label, Trust};
 use crate::shared_key::{ALL, SharedKey};
 
 #[test]
 fn a_change_is_recorded_as_a_revocation_only_if_it_ends_a_share_or_the_trust() {
     let has_tag_of_revocation =
-        |state: KeyState| encode(&state).unwrap().starts_with(b"\xff\xff\xff\xff\xff\x03");
-    let mut key = SharedKey::new();
-    for (command, is_revocation) in [
-        (Label(1), false),
-        (Share("bob"), false),
-        (Unshare("bob"), true),
-        (Share("bob"), false),
-        (Trust(1), false),
-        (Label(2), false),
-        (Share("carol"), false),
-        (Unshare("carol"), true),
-        (Trust(0), true),
+        |entry: &&Version| encode(&entry.state).unwrap().starts_with(b"\xff\xff\xff\xff\xff\x03");
+    let mut replay = Replay::new();
+    replay.run("012 create");
+    replay.run("1 unshare carol");
+    let mut revocations = 0;
+
+    for (step, is_revocation) in [
+        ("0 label 1", false),
+        ("0 encrypt 0", false),
+        ("0 unshare bob", true),
+        // The copy replaces carol's share by bob's.
+        ("0 copy 1", true),
+        ("0 share carol", false),
+        ("0 trusted 1", false),
+        ("0 label 2", false),
+        ("0 unshare carol", true),
+        ("0 trusted 0", true),
     ] {
-        key.run(ALL, command);
-        let past = key.cluster.members[0].hsm().offer(&[key.handle]).remove(0).past;
-        assert_eq!(has_tag_of_revocation(past.versions.last().unwrap().state), is_revocation, "{command:?}");
+        replay.run(step);
+        revocations += usize::from(is_revocation);
+        let past = replay.members[0].hsm().offer(&[HANDLE]).remove(0).past;
+        assert_eq!(past.versions.iter().filter(has_tag_of_revocation).count(), revocations, "{step}");
     }
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn last_outcome(sequence: &str) -> String {
 
 /// Three members, on which a sequence is played.
 pub(crate) struct Replay {
-    members: [Member; 3],
+    pub(crate) members: [Member; 3],
     /// How far each member's clock is ahead, in steps.
     clock_leads: [u64; 3],
     /// The number of steps so far. It serves as the time, and as the ID of the step's operation.
