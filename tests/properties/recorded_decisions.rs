@@ -1,7 +1,7 @@
 //! HSMs of different releases replicate with each other, so every release must decide an offer alike.
 //!
-//! `recorded_decisions.txt` has generated sequences of steps, with the outcomes that release 1.14.4 gave. **Never regenerate
-//! that file.** If this test fails, a cluster with two releases may no longer converge.
+//! `recorded_decisions.txt` has generated sequences of steps, with the outcomes that release 1.14.4 gave. **Never
+//! regenerate that file.** If this test fails, a cluster with two releases may no longer converge.
 
 use crate::sequences::Replay;
 

@@ -98,7 +98,7 @@ fn keys_with_different_values_or_owners_are_not_merged() {
 
 #[test]
 fn an_owners_copy_adds_its_restrictions_and_lifts_none_that_are_for_good() {
-    // Approved changes can have a copy refused, and a guard passes to all keys with the value. Other rules decide those.
+    // Other rules decide about approved changes, and about the guards and marks that all keys with one value share.
     let has_own_rule =
         |name: &str| ["approved-1", "approved-2", "wrap-with-trusted", "was-trusted"].contains(&name);
     for (of_present, of_copy) in pairs().filter(|(one, other)| !has_own_rule(one) && !has_own_rule(other)) {

@@ -1,7 +1,8 @@
 //! Plays commands and pulls, written as text, on one key in a cluster of three members.
 //!
-//! A step begins with the members that take it. `02 unshare bob` is one operation on members 0 and 2, and in `1 pull 0`,
-//! member 1 decides the offer of member 0. `recorded_decisions.txt` depends on what each step does, so change none.
+//! A step begins with the members that take it. `02 unshare bob` is one operation on members 0 and 2, and in
+//! `1 pull 0`, member 1 decides the offer of member 0. `recorded_decisions.txt` depends on what each step does, so
+//! change none.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;

@@ -63,7 +63,8 @@ impl KeyProperties {
         Self { curve: attributes.curve(), ..Self::default() }
     }
 
-    /// Adds the restrictions of another copy of the same key, so that merging two copies never lifts a restriction.
+    /// Adds the restrictions of another copy of the same key. Templates are not combined: if both copies have some,
+    /// those of `self` stay.
     pub fn restrict(&mut self, other: &Self) {
         let Self { templates, unmodifiable, curve: _, use_quorum } = other;
         self.templates = self.templates.take().or_else(|| templates.clone());

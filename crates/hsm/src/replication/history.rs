@@ -182,6 +182,10 @@ impl History {
     ///
     /// A timestamp counts as a version here. So it can be dropped, or can stay in place of the oldest version. Earlier
     /// releases count it, too, and all releases must drop the same entry.
+    ///
+    /// A restored key that has lost its timestamp here can be deleted again. Always keeping the newest timestamp is no
+    /// remedy, because the deletion's version is dropped instead. While the key waits for a user on an HSM that still
+    /// offers the deletion, the key's HSM would then answer every such offer with a new version, without end.
     fn limit_versions(&mut self) {
         if self.versions.len() <= MAX_VERSIONS {
             return;

@@ -107,7 +107,8 @@ fn deletes(deletion: &OfferedKey<CopiedKey>, key: &OfferedKey<CopiedKey>) -> boo
     has_common_state || has_common_timestamp
 }
 
-/// Returns a key that allows only what both versions allow, or `None` if their values or owners differ.
+/// Returns a key that allows only what both versions allow, or `None` if their values or owners differ. The label is
+/// that of `key`. So are the templates, unless only `other` has any.
 fn restricted(mut key: CopiedKey, other: &CopiedKey) -> Option<CopiedKey> {
     let (_, owner_name) = &key.owner;
     let (_, other_owner_name) = &other.owner;

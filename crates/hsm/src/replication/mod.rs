@@ -13,29 +13,33 @@
 //!    ([`order`]).
 //! 2. If one HSM has the key and the other has deleted it, an old copy does not come back ([`tombstones`]), and the
 //!    later of a deletion and a restoration wins ([`timestamp`]). If either rule applies, go to step 5.
-//! 3. An offer whose history has this HSM's version is newer, and wins. But suppose that this HSM has revoked a share
-//!    or the trust, and the other HSM has merged without applying that operation. Then the offer wins only if step 4
-//!    cannot merge the two.
-//! 4. Otherwise the versions are concurrent ([`merge`]). Two different keys with one handle both stay as they are. A
-//!    deletion beats a change. One version *covers* the other if its HSM has applied all the operations that have
-//!    changed the other ([`causes`]). If exactly one version covers the other, it wins. If not, the merged key allows
-//!    only what both versions allow.
+//! 3. The offer is newer, and wins, if this HSM has no version, if it has the same state with fewer changes, or if the
+//!    offer's history has this HSM's version. But suppose in that last case that this HSM has revoked a share or the
+//!    trust, and the other HSM has merged without applying that operation. Then the offer wins only if step 4 cannot
+//!    merge the two.
+//! 4. Otherwise the versions are concurrent ([`merge`]). Two keys with different values or owners both stay as they
+//!    are. A deletion beats a change. One version *covers* the other if its HSM has applied all the operations that
+//!    have changed the other ([`causes`]). If exactly one version covers the other, it wins. If not, the merged key
+//!    allows only what both versions allow. But labels and templates cannot be combined: the version with more changes
+//!    gives the label, and if both versions have wrap or unwrap templates, it gives the templates, too.
 //! 5. The result waits if this HSM lacks one of the key's users, or cannot store the key. Otherwise the result replaces
 //!    this HSM's key, and the two histories are joined.
 //!
 //! # Invariants, and where they fail
 //!
 //! HSMs of different releases replicate with each other. So a new release must decide every offer as the earlier ones
-//! do, and must encode a history in the same bytes. `tests/properties` tries the invariants, and
-//! `docs/clients/guarantees.md` states them for users.
+//! do, and must encode a history in the same bytes. `tests/properties/recorded_decisions.rs` checks both. Other tests
+//! there try the invariants, and `docs/clients/guarantees.md` states them for users.
 //!
 //! * **The HSMs converge,** because a merge has the same result on either HSM, and is newer than both versions. Two
 //!   different keys with one handle do not converge. Nor does a key that waits, which gets no revocations meanwhile.
 //! * **A withdrawn share, trust or permission stays withdrawn** until it is granted again. This can fail if two HSMs
-//!   reach the same version by different changes, or if one HSM withdraws and grants again while another withdraws. A
+//!   reach the same state by different changes, even with different numbers of changes, because the one version then
+//!   stands for the other. It can also fail if one HSM withdraws and grants again while another withdraws. A
 //!   withdrawal that changes nothing on its HSM makes no version, and so withdraws nothing elsewhere.
 //! * **The later of a deletion and a restoration wins.** This can fail if the HSMs' clocks differ, after
-//!   [`MAX_TOMBSTONES`] later deletions, or if a restored key changes about 256 times before it has replicated.
+//!   [`MAX_TOMBSTONES`] later deletions, or if a restored key changes 255 times before another HSM has taken it. That
+//!   HSM may be down, or the key may wait there for a user.
 //! * **A grant on one HSM outlasts commands on all HSMs,** unless another HSM has a change of its own. This fails if a
 //!   record is missing, as after more than 64 changes, or on an HSM before release 1.14.3. It can also fail with three
 //!   HSMs, if two of them have earlier ended one share by separate commands. The grant is then lost, which is safe.
