@@ -1,9 +1,10 @@
-//! The deletion of a user is slow to replay, so a start replays only a few.
+//! When an HSM writes a snapshot. The deletion of a user is slow to replay, so a start replays only a few.
 
 use hsm::Event;
 use hsmd::storage::store::Store;
 use protocol::user::UserId;
 use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
+use testutils::bulk_keys::generate_keys;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::privileges::may_unshare;
@@ -84,4 +85,31 @@ fn deletions_cause_no_snapshot_that_might_pass_the_limit_on_file_size() {
         .with_code(0);
 
     assert_eq!(deletions_to_replay(&cluster), 40);
+}
+
+#[test]
+fn a_start_on_a_nearly_full_disk_writes_no_overdue_snapshot_and_accepts_a_login() {
+    if !may_unshare(&["--mount"]) {
+        return;
+    }
+    let cluster = Cluster::activated(1);
+    let daemon = cluster.run();
+    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU bob crypto12\ny\n")).with_code(0);
+    // The snapshot of these keys is larger than the free space.
+    generate_keys(&cluster.config(), 0, ("bob", "crypto12"), 9000);
+    daemon.signal("-TERM");
+    daemon.end().with_code(0);
+    Store::open(&cluster.path(STORE)).unwrap().0.commit(&[&[][..]; 4096]).unwrap();
+
+    let disk = tempfile::tempdir().unwrap();
+    let script = r#"mount -t tmpfs -o size=128m small "$3" && cp -R --preserve=mode "$2" "$3/cluster" || exit
+        head -c 1048576 /dev/zero > "$3/free"; cat /dev/zero > "$3/filler"; rm "$3/free"
+        "$0" start "$3/cluster" || exit
+        "$1" "$3/cluster" -c 'loginHSM CU bob crypto12'; code=$?
+        "$0" stop "$3/cluster"; exit $code"#;
+    let mut command = clean_command("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", script]);
+    command.args(["hsmd", "cloudhsm_mgmt_util"].map(program_path));
+
+    run(command.arg(cluster.path("")).arg(disk.path()), "").with_code(0);
 }

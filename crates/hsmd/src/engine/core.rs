@@ -84,7 +84,8 @@ impl Core {
         published.publish(&hsm, &members);
 
         // An earlier release may have left many deletions of users. A snapshot spares the next start their replay.
-        let compacted = store.compact(&hsm);
+        // On a nearly full disk, it could fail, and the HSM would then refuse even its first login.
+        let compacted = if store.has_ample_space() { store.compact(&hsm) } else { Ok(()) };
 
         let path = store.path().map(Path::to_owned);
         let mut core = Self {

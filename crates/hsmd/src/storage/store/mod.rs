@@ -103,9 +103,9 @@ const SNAPSHOT_EVERY: u64 = 4096;
 /// changed, and so can take longer to replay than thousands of other decisions.
 const MAX_USER_DELETIONS: usize = 8;
 
-/// The free bytes that an early snapshot needs, which is several times the snapshot of a full HSM. A snapshot that
-/// fills the disk stops all changes, and a faster start is not worth that.
-const EARLY_SNAPSHOT_SPACE: u64 = 256 * 1024 * 1024;
+/// The free bytes that a snapshot needs if it only serves to speed up the next start. This is several times the
+/// snapshot of a full HSM. A snapshot that fills the disk stops all changes, and a faster start is not worth that.
+const AMPLE_SPACE: u64 = 256 * 1024 * 1024;
 
 impl Store {
     /// Returns the path of the store's file, if it has one.
@@ -154,8 +154,7 @@ impl Store {
     ///
     /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
-        let has_space = |path| disk::space_to_grow(path).is_some_and(|free| free >= EARLY_SNAPSHOT_SPACE);
-        let is_due_early = self.user_deletions >= MAX_USER_DELETIONS && self.path().is_none_or(has_space);
+        let is_due_early = self.user_deletions >= MAX_USER_DELETIONS && self.has_ample_space();
         if self.since_snapshot < SNAPSHOT_EVERY && !is_due_early {
             return Ok(());
         }
@@ -176,6 +175,11 @@ impl Store {
         self.since_snapshot = 0;
         self.user_deletions = 0;
         Ok(())
+    }
+
+    /// Returns whether the store can grow by [`AMPLE_SPACE`].
+    pub(crate) fn has_ample_space(&self) -> bool {
+        self.path().is_none_or(|path| disk::space_to_grow(path).is_some_and(|free| free >= AMPLE_SPACE))
     }
 
     /// Shrinks the file if much of it is free.
