@@ -42,6 +42,8 @@ pub(crate) struct Evaluation {
     pub(crate) comparison: Comparison,
     /// The names and addresses of the HSMs, for which a page may show others.
     pub(crate) hsms: Vec<String>,
+    /// The number of those HSMs.
+    pub(crate) server_count: usize,
     pub(crate) is_on_test_cluster: bool,
     /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
     /// script, and expects nothing.
@@ -89,6 +91,7 @@ impl Evaluation {
             form,
             comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
+            server_count: 0,
             expects_output: after_banner.any(|parsed| parsed.kind == LineKind::Output),
             compared: Vec::new(),
             last_matches: HashMap::new(),
@@ -217,7 +220,7 @@ impl Evaluation {
             let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
             // A copied session may have the hints that a terminal shows. They are blanked for the comparison, and put
             // back afterwards.
-            let without_hints = hints::blanked(expected, printed, given_hints, hsms);
+            let without_hints = hints::blanked(expected, printed, given_hints, hsms, self.server_count);
             let changes = if !self.form.shows_excerpts() {
                 self.comparison.changes(&without_hints, printed, unstable)
             } else if command.is_some_and(|command| self.omits_output(command, output, omissions)) {

@@ -8,7 +8,7 @@ use testutils::process::{Exited, console, run, wait_until};
 
 const ALICE: &str = "loginHSM CU alice crypto123";
 const NOTE: &str = "of the same cluster";
-const IGNORE: &str = "Answer Ignore for the servers that lack the share, or pass --on-refusal ignore\n";
+const IGNORE: &str = "Answer Ignore for the servers that lack a share\n";
 
 /// Returns a family with the CU carol, in which only servers 0 and 1 share key 6 with bob.
 fn family() -> Family {
@@ -177,7 +177,9 @@ fn the_note_names_an_hsm_that_the_configuration_lacks() {
 
 #[test]
 fn screens_of_earlier_releases_still_pass() {
-    for screen in ["1677a0b2-hints", "1677a0b2-unshare", "1642bc62-unshare"] {
+    for screen in
+        ["1677a0b2-hints", "1677a0b2-unshare", "1642bc62-unshare", "1642bc62-33-servers", "2ffb24a8-unshare"]
+    {
         run(&mut console(&["check", &format!("tests/earlier/{screen}.transcript")]), "").with_code(0);
     }
 }
@@ -241,7 +243,7 @@ fn an_unshare_of_the_wrong_user_names_those_who_have_the_key() {
         ("carol", "Key 6 is not shared with user carol on any server"),
     ] {
         let log = refused(&family, &format!("shareKey 6 {users} 0"));
-        assert!(log.contains(&format!("{finding}\nOn servers 0-3, the key is shared with bob\n")), "{log}");
+        assert!(log.contains(&format!("{finding}\nKey 6 is shared with user bob on servers 0,1\n")), "{log}");
     }
 
     let log = refused(&family, "server 2\nshareKey 6 bob 0");
@@ -254,10 +256,8 @@ fn the_advice_after_a_refused_unshare_names_a_server_that_is_down() {
     let lines = "#! setup loginHSM CO admin password1\n#! setup createUser CU bob password1\n\
         #! server 1 is down\nshareKey 6 bob 0";
     let log = on_test_cluster("--dev 2 --on-refusal ignore", lines).stderr;
-    assert!(
-        log.contains("bob on server 0\nThe key may be shared on server 1, which could not be asked"),
-        "{log}"
-    );
+    assert!(log.contains("Key 6 is not shared with user bob on server 0\n"), "{log}");
+    assert!(log.contains("The key may be shared on server 1, which could not be asked"), "{log}");
 }
 
 #[test]

@@ -17,3 +17,4 @@ pub(crate) mod replication;
 mod share_outage;
 mod single_fault;
 mod sync_hsm;
+mod unshare_advice;

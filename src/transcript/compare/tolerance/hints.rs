@@ -26,9 +26,12 @@ const ANY_MODE: &str = "[mode]";
 /// Begins a retired sentence that one command may have given several times.
 const REPEATED: &str = "[repeated] ";
 
-/// The greatest number of times that the words between `{` and `}` stand in a retired sentence. Such words are a list
-/// with an item for each HSM of a cluster.
-const MAX_ITEMS: usize = 32;
+/// Ends a retired sentence, and stands for words with commas between them, such as `bob, carol`.
+const ANY_NAMES: &str = "[names]";
+
+/// The words between `{` and `}` in a retired sentence are the item of a list, mostly with one item for each server.
+/// A list may have as many items as the session has servers, and always as many as the largest cluster has HSMs.
+const MAX_CLUSTER_SIZE: usize = 32;
 
 static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
     LazyLock::new(|| RETIRED.lines().filter(|line| !line.starts_with('#')).map(Sentence::retired).collect());
@@ -38,10 +41,16 @@ struct Sentence {
     /// The words that every wording of the line has. Most expected texts lack one of these words, and need no further
     /// search.
     keywords: Vec<String>,
-    /// The forms in which a file may have the line, each normalized by [`wording`].
-    wordings: Vec<String>,
+    text: Text,
     /// How often one command's output may have each wording.
     max_occurrences: usize,
+}
+
+enum Text {
+    /// The line as this run has given it, and as earlier releases gave it.
+    Given(Vec<String>),
+    /// A line of [`RETIRED`].
+    Retired(&'static str),
 }
 
 impl Sentence {
@@ -51,14 +60,28 @@ impl Sentence {
         let earlier = without_later_additions(line);
         let mut wordings = vec![wording(line), wording(&earlier)];
         wordings.dedup();
-        Self { keywords: plain_words(&earlier), wordings, max_occurrences: 1 }
+        Self { keywords: plain_words(&earlier), text: Text::Given(wordings), max_occurrences: 1 }
     }
 
-    fn retired(line: &str) -> Self {
+    fn retired(line: &'static str) -> Self {
         let (line, max_occurrences) =
             line.strip_prefix(REPEATED).map_or((line, 1), |line| (line, usize::MAX));
-        let wordings = with_each_length(line).iter().flat_map(|line| in_each_mode(line)).collect();
-        Self { keywords: plain_words(&line.replace(['{', '}'], "")), wordings, max_occurrences }
+        Self {
+            keywords: plain_words(&line.replace(['{', '}'], "")),
+            text: Text::Retired(line),
+            max_occurrences,
+        }
+    }
+
+    /// Returns the forms in which a file may have the line, each normalized by [`wording`].
+    fn wordings(&self, server_count: usize) -> Vec<String> {
+        match &self.text {
+            Text::Given(wordings) => wordings.clone(),
+            Text::Retired(line) => {
+                let lines = with_each_length(line, server_count.max(MAX_CLUSTER_SIZE));
+                lines.iter().flat_map(|line| in_each_mode(line)).collect()
+            }
+        }
     }
 }
 
@@ -86,6 +109,7 @@ pub(crate) fn blanked<'e>(
     printed: &str,
     hints: &[String],
     hsms: &[String],
+    server_count: usize,
 ) -> Cow<'e, str> {
     let given: Vec<Sentence> = hints.iter().flat_map(|hint| hint.lines()).map(Sentence::given).collect();
     let candidates: Vec<&Sentence> = given
@@ -101,11 +125,17 @@ pub(crate) fn blanked<'e>(
     let mut lines: Vec<&str> = expected.lines().collect();
     let mut line_wordings: Vec<String> = lines.iter().map(|line| wording(line)).collect();
 
-    for Sentence { wordings, max_occurrences, .. } in candidates {
+    for candidate in candidates {
+        let wordings = candidate.wordings(server_count);
         // A line that was printed, too, is compared as output.
         for sentence in wordings.iter().filter(|sentence| find(&printed, sentence, &[]).is_none()) {
-            for _ in 0..*max_occurrences {
-                let Some((start, length)) = find(&line_wordings, sentence, hsms) else { break };
+            for _ in 0..candidate.max_occurrences {
+                let Some((start, mut length)) = find(&line_wordings, sentence, hsms) else { break };
+                if sentence.ends_with(ANY_NAMES) {
+                    // After a line that ends with a comma, the names go on in the next line.
+                    let from_last_line = lines.iter().skip(start + length - 1);
+                    length += from_last_line.take_while(|line| line.trim_end().ends_with(',')).count();
+                }
                 for (line, text) in lines.iter_mut().zip(&mut line_wordings).skip(start).take(length) {
                     *line = "";
                     text.clear();
@@ -130,10 +160,10 @@ fn plain_words(line: &str) -> Vec<String> {
 
 /// Returns a retired sentence with each possible length of its list, the longest first. For example, `Run {a b}` gives
 /// `Run a b a b` and `Run a b`, among others.
-fn with_each_length(sentence: &str) -> Vec<String> {
+fn with_each_length(sentence: &str, max_items: usize) -> Vec<String> {
     let parts = sentence.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)));
     let Some((before, (item, after))) = parts else { return vec![sentence.to_owned()] };
-    (1..=MAX_ITEMS).rev().map(|count| format!("{before}{}{after}", vec![item; count].join(" "))).collect()
+    (1..=max_items).rev().map(|count| format!("{before}{}{after}", vec![item; count].join(" "))).collect()
 }
 
 /// Returns the wordings of a retired sentence, the longest first. Each [`ANY_MODE`] becomes `server [..]`, `exit` or
@@ -167,8 +197,9 @@ fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usi
             if shown.len() < count {
                 continue;
             }
-            let is_same = shown.len() == count
-                && sentence.split(' ').zip(&shown).all(|(word, shown)| word == *shown || word == ANY_WORD);
+            let fits = |(word, shown): (&str, &&str)| word == *shown || word == ANY_WORD || word == ANY_NAMES;
+            let is_same = (shown.len() == count || sentence.ends_with(ANY_NAMES))
+                && sentence.split(' ').zip(&shown).all(fits);
             let shown = shown.join(" ");
             if is_same || readdressed(sentence, &shown, hsms).is_some_and(|it| it == shown) {
                 return Some((start, length));
@@ -207,16 +238,23 @@ pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> V
 
 #[cfg(test)]
 mod tests {
-    use super::{ANY_WORD, RETIRED_SENTENCES, blanked};
+    use super::{ANY_NAMES, ANY_WORD, RETIRED_SENTENCES, blanked};
 
     #[test]
     fn a_retired_sentence_is_blanked_but_no_line_of_a_failure_beside_it() {
-        for sentence in RETIRED_SENTENCES.iter().flat_map(|sentence| &sentence.wordings) {
-            let sentence = sentence.replace(ANY_WORD, "1");
+        for sentence in RETIRED_SENTENCES.iter().flat_map(|sentence| sentence.wordings(1)) {
+            let sentence = sentence.replace(ANY_WORD, "1").replace(ANY_NAMES, "bob, carol");
             for failure in ["failed on server 1", "listUsers failed on server 1(hsm)", "listUsers failed"] {
-                let rest = blanked(&format!("{failure}\n{sentence}\n{failure}\n"), "", &[], &[]).into_owned();
+                let rest =
+                    blanked(&format!("{failure}\n{sentence}\n{failure}\n"), "", &[], &[], 1).into_owned();
                 assert_eq!(rest, format!("{failure}\n\n{failure}\n"), "{sentence}");
             }
         }
+    }
+
+    #[test]
+    fn wrapped_names_are_blanked_up_to_the_last() {
+        let expected = "On servers 0,1, the key is\nshared with bob,\ncarol, dave,\nerin\nfailed\n";
+        assert_eq!(blanked(expected, "", &[], &[], 1), "\n\n\n\nfailed\n");
     }
 }
