@@ -7,6 +7,10 @@ while [ -n "$token" ]; do
     references+=" $(jq -r '.data.matched_keys[]."key-reference"' <<<"$page")"
     token=$(jq -r '.data.next_token // empty' <<<"$page")
 done
+if [ -z "${references// /}" ]; then
+    echo "no key has the label $1" >&2
+    exit 1
+fi
 for reference in $references; do
     cloudhsm-cli key delete --filter "key-reference=$reference" | jq -r --arg reference "$reference" '"\($reference): \(.data.message)"'
 done

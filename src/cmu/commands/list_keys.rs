@@ -21,7 +21,8 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Shows one table for all servers, or in server mode for the selected one. Each row has a key's handle, type, owner
 and label, the users it is shared with, and the servers that lack it. A key that differs between servers has one row
-for each version. With a word, only keys whose labels contain it are shown.
+for each version. With a word, only keys whose labels contain it are shown. User names are in lower case, also with
+--output json, whereas listUsers shows them as they were created.
 
 A CU sees their own keys, keys shared with them, and public keys; a CO sees all keys. Session keys are not listed.
 AWS's CMU does not have this command.",

@@ -44,6 +44,8 @@ fn keys_are_found_page_by_page() {
     let alice = [("CLOUDHSM_ROLE", ALICE.0), ("CLOUDHSM_PIN", pin.as_str())];
     let deleted = script(&fixture.cluster, "delete_by_label.sh", &["old"], &alice).with_code(0);
     assert_eq!(deleted.stdout.matches(": Key deleted successfully\n").count(), 12, "{}", deleted.stdout);
+    let again = script(&fixture.cluster, "delete_by_label.sh", &["old"], &alice).with_code(1);
+    assert_eq!(again.stderr, "no key has the label old\n");
     let left = script(&fixture.cluster, "key_users.py", &[], &alice).with_code(0);
     assert_eq!(left.stdout, "0x0000000000000012 new alice\n");
 }
