@@ -57,6 +57,12 @@ pub(crate) fn is_command(word: &str) -> bool {
     <LineCommand as Subcommand>::has_subcommand(word) || word == "exit"
 }
 
+/// Returns the words with which the commands begin, such as `login` and `user`.
+pub(crate) fn first_words() -> impl Iterator<Item = &'static str> {
+    static COMMANDS: LazyLock<Command> = LazyLock::new(Line::command);
+    COMMANDS.get_subcommands().map(Command::get_name)
+}
+
 /// Returns whether a line begins with a command, or with an option that may stand before a command. A blank
 /// line also counts.
 pub(crate) fn names_command(line: &str) -> bool {

@@ -31,7 +31,7 @@ mod user;
 use clap::Subcommand;
 
 pub use crate::deprecated::cli::*;
-pub(crate) use grammar::{accepts, command_name, command_name_in, is_command, names_command};
+pub(crate) use grammar::{accepts, command_name, command_name_in, first_words, is_command, names_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};
 pub(crate) use line::{LineError, PASSWORD_OPTIONS, is_login_by_pin, leading_dash_tip, parse};

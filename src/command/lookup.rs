@@ -51,7 +51,10 @@ impl<A: ?Sized> Table<A> {
     pub fn find(&self, word: &str) -> Result<&'static Command<A>, LookupError> {
         match self.matching(word).as_slice() {
             [only] => Ok(only),
-            [] => Err(LookupError::Nothing { word: word.to_owned(), nearest: self.nearest(word) }),
+            [] => {
+                let nearest = nearest(word, self.iter().map(|command| command.name));
+                Err(LookupError::Nothing { word: word.to_owned(), nearest })
+            }
             several => {
                 let names = several.iter().map(|command| command.name).collect();
                 Err(LookupError::Ambiguous { word: word.to_owned(), names })
@@ -106,20 +109,19 @@ impl<A: ?Sized> Table<A> {
         matching.sort_by_key(|command| command.name.to_lowercase());
         matching
     }
+}
 
-    /// Returns the name that is most similar to the word, ignoring case, if the word may be a typo of that name. A typo
-    /// has up to two edits, or one edit for every four characters of a longer name.
-    fn nearest(&self, word: &str) -> Option<&'static str> {
-        if word.len() > MAX_WORD_LENGTH {
-            return None;
-        }
-        let word = word.to_lowercase();
-        let names = self.iter().map(|command| (command.name.to_lowercase(), command.name));
-        let by_distance =
-            names.map(|(lower, name)| (strsim::damerau_levenshtein(&word, &lower), lower, name));
-        let (distance, _, name) = by_distance.min()?;
-        (distance <= 2.max(name.len() / 4)).then_some(name)
+/// Returns the name that is most similar to the word, ignoring case, if the word may be a typo of that name. A typo
+/// has up to two edits, or one edit for every four characters of a longer name.
+pub(crate) fn nearest(word: &str, names: impl Iterator<Item = &'static str>) -> Option<&'static str> {
+    if word.len() > MAX_WORD_LENGTH {
+        return None;
     }
+    let word = word.to_lowercase();
+    let names = names.map(|name| (name.to_lowercase(), name));
+    let by_distance = names.map(|(lower, name)| (strsim::damerau_levenshtein(&word, &lower), lower, name));
+    let (distance, _, name) = by_distance.min()?;
+    (distance <= 2.max(name.len() / 4)).then_some(name)
 }
 
 fn suggestion(nearest: Option<&str>) -> String {

@@ -23,6 +23,7 @@ pub use argument::{Argument, Kind, Need, PROMPT};
 pub(crate) use attribute_name::attribute_number;
 pub use completion_data::CompletionData;
 pub use lookup::LookupError;
+pub(crate) use lookup::nearest;
 pub use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 

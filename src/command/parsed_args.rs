@@ -220,7 +220,7 @@ impl<'a> ParsedArgs<'a> {
     }
 
     /// Parses a part of a value as a decimal number.
-    pub(crate) fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, UsageError> {
+    fn number_in<N: FromStr>(&self, argument: &Argument, word: &str) -> Result<N, UsageError> {
         // `parse` alone would also accept a leading `+`.
         let digits = Some(word).filter(|word| word.bytes().all(|byte| byte.is_ascii_digit()));
         let number = digits.and_then(|digits| digits.parse().ok());

@@ -3,7 +3,7 @@
 use std::iter;
 use std::rc::Rc;
 
-use crate::command::{CompletionData, Table, split};
+use crate::command::{CompletionData, LookupError, Table, nearest, split};
 use crate::console::{IsAnswer, Language, LineRules, Redact};
 use crate::outcome::{CommandError, ErrorKind};
 use crate::{cli, cmu, kmu};
@@ -108,6 +108,19 @@ impl Tool {
             Self::Keys => validate(kmu::COMMANDS, line),
             Self::Cli => cli::parse(line).map(drop).map_err(|error| error.summary(line)),
         }
+    }
+
+    /// Says that a word is none of this tool's commands, and suggests a similar command. The word itself is left out.
+    pub(crate) fn explain_unknown(self, word: &str) -> String {
+        let error = match self {
+            Self::Console => cmu::COMMANDS.find(word).err(),
+            Self::Keys => kmu::COMMANDS.find(word).err(),
+            Self::Cli => Some(LookupError::Nothing {
+                word: word.to_owned(),
+                nearest: nearest(word, cli::first_words()),
+            }),
+        };
+        error.map(|error| error.without_word()).unwrap_or_default()
     }
 
     /// Returns the full name of a line's command. Returns `None` for `cloudhsm-cli`, whose names have several words.

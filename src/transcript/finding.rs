@@ -36,16 +36,18 @@ pub(crate) enum FindingKind {
     /// `record` was given a transcript in place of a script.
     #[error("a transcript already; `check --update` renews it")]
     Transcript,
-    #[error("not a script: its first line is no command")]
-    NoScript,
+    /// The text says why the file does not begin with a command.
+    #[error("not a script: {0}")]
+    NoScript(String),
     #[error("no cluster: --dev N, --config CONFIG or a line `#! cluster N` is required")]
     NoCluster,
     #[error("no *.transcript file in this directory, and no page with `#! cluster`")]
     NoTestInDirectory,
     #[error("this is a setup file, and there is no test to check")]
     OnlySetup,
-    #[error("neither a session with its prompts nor a script of commands")]
-    NoSession,
+    /// The text is as for `NoScript`.
+    #[error("neither a session with its prompts nor a script of commands: {0}")]
+    NoSession(String),
     #[error("nothing was run, because of a merge conflict from here to line {0}; resolve it by hand")]
     MergeConflict(usize),
     #[error("this password is masked; write it out, or use -env NAME in its place")]

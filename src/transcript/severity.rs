@@ -45,11 +45,11 @@ impl FindingKind {
             | Self::Directive { .. }
             | Self::Script
             | Self::Transcript
-            | Self::NoScript
+            | Self::NoScript(_)
             | Self::NoCluster
             | Self::NoTestInDirectory
             | Self::OnlySetup
-            | Self::NoSession
+            | Self::NoSession(_)
             | Self::MergeConflict(_)
             | Self::MaskedInTranscript
             | Self::MaskedInPage

@@ -30,7 +30,8 @@ pub(in crate::cmu) struct UserLists(pub(in crate::cmu) Vec<(usize, Vec<UserRow>)
 impl UserRef {
     /// Parses an argument that names one user.
     pub(in crate::cmu) fn parse(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Self, UsageError> {
-        Self::parse_word(args, argument, args.word(argument)?)
+        let word = args.word(argument)?;
+        Self::parse_word(word).ok_or_else(|| args.invalid(argument, word, "a user's name or ID"))
     }
 
     /// Parses an argument that is a comma-separated list of users.
@@ -38,22 +39,24 @@ impl UserRef {
         args: &ParsedArgs<'_>,
         argument: &Argument,
     ) -> Result<Vec<Self>, UsageError> {
-        args.word(argument)?.split(',').map(|word| Self::parse_word(args, argument, word)).collect()
+        let expected = "a user's name or ID; a list of users has commas and no blanks";
+        let parse = |word| Self::parse_word(word).ok_or_else(|| args.invalid(argument, word, expected));
+        args.word(argument)?.split(',').map(parse).collect()
     }
 
     /// Parses a name with a type (`bob(CU)`), a bare name (`bob`), or an ID (`3`).
-    fn parse_word(args: &ParsedArgs<'_>, argument: &Argument, word: &str) -> Result<Self, UsageError> {
+    fn parse_word(word: &str) -> Option<Self> {
         let name_and_type = word.strip_suffix(')').and_then(|word| word.split_once('('));
         if let Some((name, type_word)) = name_and_type {
             let user_type = UserType::parse(&type_word.to_ascii_uppercase());
             if is_name(name) && user_type != UserType::Unknown {
-                return Ok(Self::Name(name.to_owned(), Some(user_type)));
+                return Some(Self::Name(name.to_owned(), Some(user_type)));
             }
         }
-        if is_name(word) && !word.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Ok(Self::Name(word.to_owned(), None));
+        if word.bytes().all(|byte| byte.is_ascii_digit()) {
+            return word.parse().ok().map(|id| Self::Id(UserId(id)));
         }
-        args.number_in(argument, word).map(|id| Self::Id(UserId(id)))
+        is_name(word).then(|| Self::Name(word.to_owned(), None))
     }
 
     /// Returns the shortest way to name `user` unambiguously among `users`. That is `bob`, or `bob(CU)` if another user

@@ -1,6 +1,8 @@
 //! Reads a transcript or a script with any line endings, so that an updated text can be written with the same endings.
 
+use crate::command::split;
 use crate::shell::Tool;
+use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::{LineKind, command};
 
 /// A file's text with normalized line endings, and the information to restore them.
@@ -53,10 +55,8 @@ impl SavedText {
     /// Returns the kind of the text.
     #[must_use]
     pub fn kind(&self) -> Kind {
-        let has_content = |line: &str| !LineKind::of(line).is_blank_comment_or_directive();
         let mut lines = self.text.lines().filter(|line| has_content(line));
-        let (_, first) =
-            Tool::Cli.whole_lines(&self.text).find(|(_, line)| has_content(line)).unwrap_or_default();
+        let (_, first) = self.first_input().unwrap_or_default();
         let begins_with_command = Tool::of(&first).command(&first).is_some() || Tool::Cli.accepts(&first);
         if lines.any(|line| command(line.trim_start()).is_some() || line.trim_start().starts_with(CONNECTING))
         {
@@ -67,6 +67,29 @@ impl SavedText {
             Kind::Other
         }
     }
+
+    /// Returns the finding for a text of [`Kind::Other`], at the line that is no command. `kind` is given the reason.
+    /// The reason quotes nothing of the line, because any of its words may be a password.
+    pub(crate) fn why_no_script(&self, kind: fn(String) -> FindingKind) -> Finding {
+        let Some((index, line)) = self.first_input() else {
+            return kind("it has no command".to_owned()).into();
+        };
+        let (word, _) = split(&line).unwrap_or_default();
+        let reason = match Tool::intended(&line) {
+            Some(tool) => format!("not a valid command of {}", tool.name()),
+            None => Tool::of(&self.text).explain_unknown(word),
+        };
+        kind(reason).at(index.saturating_add(1))
+    }
+
+    /// Returns the first line that a script would run, and its index.
+    fn first_input(&self) -> Option<(usize, String)> {
+        Tool::Cli.whole_lines(&self.text).find(|(_, line)| has_content(line))
+    }
+}
+
+fn has_content(line: &str) -> bool {
+    !LineKind::of(line).is_blank_comment_or_directive()
 }
 
 /// The first line of the banner of `cloudhsm_mgmt_util`. It identifies a session that fails at startup, and so has no

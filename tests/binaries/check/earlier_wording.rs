@@ -74,3 +74,16 @@ fn rust_source(path: &Path) -> String {
         Err(_) => String::new(),
     }
 }
+
+#[test]
+fn a_word_that_names_no_user_may_still_be_called_no_number() {
+    let recorded = r#"aws-cloudhsm>shareKey 6 bob, dave 0
+shareKey failed: "" is not a number
+Syntax: shareKey <key-handle> <user-ids> <(share/unshare key?) 1/0>
+aws-cloudhsm>findAllKeys a-b 0
+findAllKeys failed: "a-b" is not a number
+Syntax: findAllKeys <user-id> <key-hash (0/1)> [-k <key-handles>] [<output-file>]
+"#;
+    check("1", recorded).with_code(0);
+    check("1", &recorded.replace("\"a-b\"", "\"a-c\"")).with_code(1);
+}

@@ -95,3 +95,26 @@ fn commands_below_quit_are_told_how_to_start_a_second_session() {
     let stopped = record("#! options --on-error stop\ngetKeyInfo 6\nlistUsers\n").with_code(1).stderr;
     assert!(!stopped.contains("#! tool"), "{stopped}");
 }
+
+#[test]
+fn a_first_line_that_is_no_command_is_named_without_its_words() {
+    for (script, line, reason) in [
+        (
+            "# Log in.\n\nloginHMS CO admin hunter2x\nlistUsers\n",
+            3,
+            "unknown command; did you mean loginHSM?",
+        ),
+        ("genSymKy -l hunter2x\nfindKey\n", 1, "unknown command; did you mean genSymKey?"),
+        ("logn --password hunter2x\nuser list\n", 1, "unknown command; did you mean login?"),
+        ("hunter2x\n", 1, "unknown command"),
+        ("hunter2x\nuser list\n", 1, "unknown command"),
+        ("user crate --password hunter2x\n", 1, "not a valid command of cloudhsm-cli"),
+    ] {
+        let file = Kept::new(script);
+        for command in [&["record"][..], &["check", "--update"]] {
+            let log = run(console(command).args(["--dev", "1", file.path()]), "").with_code(2).stderr;
+            assert!(log.contains(&format!("{}:{line}: ", file.path())), "{log}");
+            assert!(log.contains(&format!(": {reason}\n")) && !log.contains("hunter2x"), "{log}");
+        }
+    }
+}

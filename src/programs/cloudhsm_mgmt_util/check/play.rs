@@ -54,7 +54,7 @@ impl CheckArguments {
                 recording.run(hsms, worker, self.stop_rule())
             }
             (None, Kind::Script) => Err(FindingKind::Script.into()),
-            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
+            (None, Kind::Transcript | Kind::Other) => Err(file.saved.why_no_script(FindingKind::NoSession)),
         };
 
         played.map_err(|error| {
