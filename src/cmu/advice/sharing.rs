@@ -1,20 +1,21 @@
 //! Explains why `shareKey` was rejected, because the HSM reports only that the input is invalid.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::slice;
 
 use super::copying::copy_users;
 use super::{FailedCommand, Session};
-use crate::cmu::arguments::user_ref::UserRef;
+use crate::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::cmu::compare::format_servers;
 use client::cluster::ServerError;
 use protocol::Refusal;
-use protocol::key::{DescribeKey, KeyClass, KeyHandle, ReadAttributes};
+use protocol::key::{DescribeKey, KeyClass, KeyDescription, KeyHandle, ReadAttributes};
 use protocol::user::{ListUsers, UserRow, UserType};
 
 const AMBIGUOUS_ID: &str = "An ID means different users on different servers; give the users by name";
 const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack a share\n\
-    In a script, run these commands by themselves, with --on-refusal ignore --on-error continue";
+    To script this, put these commands in a file by themselves, and pass --on-refusal ignore --on-error continue";
 
 /// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
 /// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
@@ -30,7 +31,7 @@ pub(super) fn diagnose(
     let handle = failed.key?;
     let server = *servers.first()?;
     let attributes = session.reply(server, ReadAttributes { handle })?;
-    let owner = session.reply(server, DescribeKey { handle })?.owner;
+    let KeyDescription { owner, m_value, .. } = session.reply(server, DescribeKey { handle })?;
     let users = session.reply(server, ListUsers)?;
     let recipients: Vec<_> =
         failed.user_refs.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
@@ -43,15 +44,15 @@ pub(super) fn diagnose(
     } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
     } else if failed.is_unshare {
-        explain_unshare(session, handle, &recipients)?
+        explain_unshare(session, handle, m_value, &recipients)?
     } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
         // A user whom this server lacks may exist on another server, and can then be copied from there.
         let is_missing = user.find(&users).is_none();
         let copy_steps =
             if is_missing { copy_users(session, failed, slice::from_ref(user), servers) } else { None };
         copy_steps.unwrap_or_else(|| {
-            let scope = session.scope();
-            no_such_crypto_user(user, &scope, &session.replies_without_fault_count(&scope, ListUsers))
+            let lists = UserLists(session.replies_without_fault_count(&session.scope(), ListUsers));
+            no_such_crypto_user(session, user, &lists)
         })
     } else {
         format!("Share a key with 8 users at most; getKeyInfo {handle} lists those who have it")
@@ -60,9 +61,14 @@ pub(super) fn diagnose(
 
 /// An HSM refuses a whole unshare if one of the users has no share there. This says which servers do share the key
 /// with each user, and gives the commands that end those shares.
-fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRef]) -> Option<String> {
+fn explain_unshare(
+    session: &mut Session<'_>,
+    handle: KeyHandle,
+    m_value: u8,
+    users: &[UserRef],
+) -> Option<String> {
     let scope = session.scope();
-    let lists = session.replies_without_fault_count(&scope, ListUsers);
+    let lists = UserLists(session.replies_without_fault_count(&scope, ListUsers));
     let shares = shares_on(session, &scope, handle);
     let with_key: Vec<usize> = shares.keys().copied().collect();
     if with_key.is_empty() {
@@ -86,7 +92,7 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
         let names = crypto_user_names(user, &lists);
         let [name] = names.as_slice() else {
             lines.push(if names.is_empty() {
-                no_such_crypto_user(user, &scope, &lists)
+                no_such_crypto_user(session, user, &lists)
             } else {
                 AMBIGUOUS_ID.to_owned()
             });
@@ -113,29 +119,55 @@ fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRe
         lines.push(format!("The key may be shared on {servers}, which could not be asked"));
     }
     if !named_holders.is_empty() {
-        lines.push(advise_unshare(handle, &named_holders, &answered));
+        lines.push(advise_unshare(handle, m_value, &named_holders, &answered));
     }
     Some(lines.join("\n"))
 }
 
 /// Returns the commands that end the shares of `holders`. `answered` are the servers that have told their shares.
 ///
-/// Users whose shares are on the same servers get one command together. If the key has a quorum, each command needs an
-/// approval, and after the first command too few users may be left to give one.
-///
 /// The commands run in the current mode. The same command in the server mode of two HSMs would be two concurrent
 /// changes, after which replication withdraws any other share that only one of those HSMs has.
-fn advise_unshare(handle: KeyHandle, holders: &[&Holder], answered: &[usize]) -> String {
-    let mut names_by_servers: BTreeMap<&[usize], Vec<String>> = BTreeMap::new();
-    for Holder { name, servers } in holders {
-        names_by_servers.entry(servers).or_default().push(name.to_string());
-    }
-
-    let commands = names_by_servers.values().map(|names| format!("shareKey {handle} {} 0", names.join(",")));
+fn advise_unshare(handle: KeyHandle, m_value: u8, holders: &[&Holder], answered: &[usize]) -> String {
+    let has_quorum = m_value > 1;
+    let groups = if has_quorum { group_by_server(holders, answered) } else { group_by_same_servers(holders) };
+    let commands = groups.iter().map(|names| format!("shareKey {handle} {} 0", names.join(",")));
     let steps = Vec::from_iter(commands).join(", then ");
-    let advice = format!("A server refuses to end a share that it lacks, so enter: {steps}");
-    let needs_ignore = holders.iter().any(|holder| holder.servers != answered);
-    if needs_ignore { format!("{advice}\n{ANSWER_IGNORE}") } else { advice }
+
+    let mut lines = vec![format!("A server refuses to end a share that it lacks, so enter: {steps}")];
+    if has_quorum && groups.len() > 1 {
+        lines.push("Each command needs an approval of its own".to_owned());
+    }
+    if holders.iter().any(|holder| holder.servers != answered) {
+        lines.push(ANSWER_IGNORE.to_owned());
+    }
+    lines.join("\n")
+}
+
+/// Returns one group of names for all users whose shares are on the same servers. If bob's share is on servers 0 and 1,
+/// and carol's on server 0, the groups are `carol` and `bob`. So one command ends a user's share on all servers.
+fn group_by_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
+    let mut groups: BTreeMap<&[usize], Vec<String>> = BTreeMap::new();
+    for Holder { name, servers } in holders {
+        groups.entry(servers).or_default().push(name.to_string());
+    }
+    groups.into_values().collect()
+}
+
+/// Returns the names that each server has, the largest group first. In the example above, the groups are `bob,carol`
+/// and `bob`. So one command ends all of a server's shares. A key with a quorum needs that, because after a first
+/// command, too few users may be left on the server to approve a second.
+fn group_by_server(holders: &[&Holder], servers: &[usize]) -> Vec<Vec<String>> {
+    let mut groups = Vec::new();
+    for number in servers {
+        let on_server = holders.iter().filter(|holder| holder.servers.contains(number));
+        let names: Vec<String> = on_server.map(|holder| holder.name.to_string()).collect();
+        if !names.is_empty() && !groups.contains(&names) {
+            groups.push(names);
+        }
+    }
+    groups.sort_by_key(|names| Reverse(names.len()));
+    groups
 }
 
 /// A user with whom a key is shared.
@@ -159,20 +191,19 @@ fn holders(shares: &BTreeMap<usize, Vec<UserRow>>) -> BTreeMap<String, Holder> {
     holders
 }
 
-/// Explains that the servers' `lists` of users have no such CU. A server of `scope` that has sent no list may have one.
-fn no_such_crypto_user(user: &UserRef, scope: &[usize], lists: &[(usize, Vec<UserRow>)]) -> String {
-    let has_list = |number: &usize| lists.iter().any(|(listed, _)| listed == number);
-    let unknown: Vec<usize> = scope.iter().copied().filter(|number| !has_list(number)).collect();
-    if unknown.is_empty() {
-        format!("User {user} is not a CU; listUsers shows the IDs")
-    } else {
-        format!("User {user} can be a CU only on {}, which could not be asked", format_servers(&unknown))
+/// Explains that the `lists` have no such CU. A server that has sent no list may still have one.
+fn no_such_crypto_user(session: &Session<'_>, user: &UserRef, lists: &UserLists) -> String {
+    match lists.unasked(session) {
+        Some(servers) => {
+            format!("No server that responded lists {user} as a CU; {servers} could not be asked")
+        }
+        None => format!("User {user} is not a CU; listUsers shows the IDs"),
     }
 }
 
 /// Returns the names of the CUs whom `user` means in the servers' lists. An ID can mean a different CU on each server.
-fn crypto_user_names(user: &UserRef, lists: &[(usize, Vec<UserRow>)]) -> Vec<UserRef> {
-    let found = lists.iter().filter_map(|(_, rows)| user.find(rows));
+fn crypto_user_names(user: &UserRef, lists: &UserLists) -> Vec<UserRef> {
+    let found = lists.0.iter().filter_map(|(_, rows)| user.find(rows));
     let mut found: Vec<&UserRow> = found.filter(|row| row.user_type == UserType::Cu).collect();
     found.dedup_by(|one, other| one.name.eq_ignore_ascii_case(&other.name));
     found.into_iter().map(crypto_user_name).collect()

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use crate::cmu::compare::format_servers;
 use crate::cmu::{Session, Stop};
 use crate::command::{Argument, ParsedArgs, UsageError};
 use crate::common::did_you_mean;
@@ -136,6 +137,13 @@ impl UserLists {
         self.0.iter().find(|(other, _)| *other == number).map_or(&[], |(_, users)| users)
     }
 
+    /// Returns those of the command's servers that have sent no list, as in `servers 1,2`, or `None` if all have.
+    pub(in crate::cmu) fn unasked(&self, session: &Session<'_>) -> Option<String> {
+        let mut servers = session.scope();
+        servers.retain(|number| !self.0.iter().any(|(listed, _)| listed == number));
+        (!servers.is_empty()).then(|| format_servers(&servers))
+    }
+
     /// Rejects a name that no server has, or that users of different types share.
     pub(in crate::cmu) fn check(&self, session: &mut Session<'_>, user: &UserRef) -> Result<(), Stop> {
         let UserRef::Name(name, _) = user else { return Ok(()) };
@@ -144,7 +152,12 @@ impl UserLists {
             found.map(|row| UserRef::exactly(row.user_type, name).to_string()).collect();
         match candidates.len() {
             0 if !self.0.is_empty() => {
-                session.remark = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
+                let caveat = self
+                    .unasked(session)
+                    .map(|servers| format!("The user may exist on {servers}, which could not be asked"));
+                let suggestion = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
+                session.remark =
+                    caveat.into_iter().chain(suggestion).reduce(|one, other| format!("{one}\n{other}"));
                 Err(Stop::refused(
                     Refusal::NoSuchUser,
                     format!("There is no user {user}; listUsers shows the users."),

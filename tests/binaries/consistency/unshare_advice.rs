@@ -6,13 +6,13 @@ use std::fs;
 use serde_json::Value;
 use testutils::cluster::Cluster;
 use testutils::family::Family;
-use testutils::process::{console, run};
+use testutils::process::{Exited, console, run};
 use testutils::random::{SeededRandom, seed};
 
 const ALICE: &str = "loginHSM CU alice crypto123";
 const USERS: [&str; 4] = ["bob", "AppUser", "dave", "77(CU)"];
 const STEPS: &str = "A server refuses to end a share that it lacks, so enter: ";
-const IN_A_SCRIPT: &str = "In a script, run these commands by themselves, with ";
+const IN_A_SCRIPT: &str = "To script this, put these commands in a file by themselves, and pass ";
 
 /// For each user who has a share of key 6, as in [`USERS`], the servers that have the share.
 type Shares = BTreeMap<&'static str, BTreeSet<usize>>;
@@ -67,57 +67,82 @@ fn following_the_advice_in_a_file_ends_random_shares_that_it_has_described_truly
 
 #[test]
 fn one_approval_serves_all_users_whose_shares_are_on_the_same_servers() {
-    let directory = tempfile::tempdir().unwrap();
-    let mut approved = String::from("#! setup createUser CU dave crypto123\n");
-    for user in ["alice", "bob", "carol"] {
-        approved += &format!(
-            "#! setup createUser CU {user} crypto123\n\
-             #! sign --officer {user} --public-key {user}.pub {user}.reg\n"
-        );
-    }
-    for user in ["bob", "carol", "alice"] {
-        approved += &format!(
-            "#! setup loginHSM CU {user} crypto123\n\
-             #! setup registerQuorumPubKey CU {user} {user}.reg {user}.reg.sig {user}.pub\n"
-        );
-    }
-    approved += &format!(
-        "#! setup genSymKey -t 31 -s 32 -l k -u 5,6 -m_value 3\n{ALICE}\ngetToken 6 alice token 6\n"
-    );
-    for user in ["alice", "bob", "carol"] {
-        approved += &format!("#! sign --officer {user} --type CU --approval approval.txt token\n");
-    }
-    let play = |name: &str, lines: &str| {
-        fs::create_dir(directory.path().join(name)).unwrap();
-        let mut command = console(&["--dev", "2", "--yes"]);
-        run(
-            command.current_dir(directory.path().join(name)),
-            &format!("{approved}approveToken approval.txt\n{lines}\n"),
-        )
-    };
+    let approved = approval("first", "alice bob carol");
+    let hint = with_quorum_key(&format!("{approved}shareKey 6 bob,carol,dave 0")).with_code(1).stderr;
+    assert!(!hint.contains("approval of its own"), "{hint}");
 
-    let hint = play("refused", "shareKey 6 bob,carol,dave 0").with_code(1).stderr;
     let steps = after(&hint, STEPS).unwrap().replace(", then ", "\n");
-    let output = play("advised", &format!("{steps}\nlistKeys")).with_code(0).stdout;
+    let output = with_quorum_key(&format!("{approved}{steps}\nlistKeys")).with_code(0).stdout;
 
-    let row = output.lines().find(|line| line.starts_with("6 ")).unwrap();
-    assert_eq!(Vec::from_iter(row.split_whitespace()), ["6", "AES", "alice", "-", "-", "k"]);
+    assert_eq!(rows_of_key(&output), ["6 AES alice - - k"]);
+}
+
+/// If one command ended only carol's share on server 0, alice and bob could not approve the next there.
+#[test]
+fn the_advice_leaves_no_share_that_too_few_users_can_approve_to_end() {
+    let mut differing = String::from("server 1\n");
+    differing += &format!("{}shareKey 6 dave 1\n", approval("dave", "alice bob carol"));
+    differing += &format!("{}shareKey 6 carol 0\n", approval("carol", "alice bob carol"));
+    let on_server_1 = format!("server 1\n{}exit\n", approval("second", "alice bob dave"));
+    let on_server_0 = format!("server 0\n{}exit\n", approval("first", "alice bob carol"));
+    // erin has no share, so that both servers refuse.
+    let refused = format!("{differing}{on_server_0}{on_server_1}shareKey 6 bob,carol,erin 0");
+    let hint = with_quorum_key(&refused).with_code(1).stderr;
+    assert!(hint.contains("Each command needs an approval of its own\n"), "{hint}");
+
+    let steps = Vec::from_iter(after(&hint, STEPS).unwrap().split(", then "));
+    let [first, second] = steps[..] else { panic!("{hint}") };
+    let advised = format!("{differing}{on_server_0}{first}\n{on_server_1}{second}\nlistKeys");
+    let output = with_quorum_key(&advised).stdout;
+
+    assert_eq!(rows_of_key(&output), ["6 (as on 0) AES alice - - k", "6 (as on 1) AES alice dave - k"]);
 }
 
 #[test]
-fn a_user_is_not_said_to_be_no_cu_while_a_server_is_down() {
+fn a_user_is_not_denied_while_a_server_is_down() {
     let mut family = Family::start();
     family.play("server 3\ncreateUser CU carol crypto123").with_code(0);
     family.stop(3);
 
-    for sharing in [0, 1] {
-        let lines = format!("{ALICE}\nshareKey 6 5 {sharing}\n");
+    let by_id = "No server that responded lists 5 as a CU; server 3 could not be asked\n";
+    let by_name = "The user may exist on server 3, which could not be asked\n";
+    for (arguments, expected) in [("5 0", by_id), ("5 1", by_id), ("carol 0", by_name)] {
+        let lines = format!("{ALICE}\nshareKey 6 {arguments}\n");
         let mut command = console(&["--yes", "--allow-unreachable", "--on-refusal", "ignore"]);
         let hint = run(command.args(family.clusters.iter().map(Cluster::config)), &lines).stderr;
 
-        assert!(hint.contains("User 5 can be a CU only on server 3, which could not be asked\n"), "{hint}");
-        assert!(!hint.contains("is not a CU"), "{hint}");
+        assert!(hint.contains(expected) && !hint.contains("is not a CU"), "{hint}");
     }
+}
+
+/// Runs lines as alice on two new HSMs. Her key 6 is shared with bob and carol, and needs three approvers.
+fn with_quorum_key(lines: &str) -> Exited {
+    let users = ["alice", "bob", "carol", "dave", "erin"];
+    let mut script = users.map(|user| format!("#! setup createUser CU {user} crypto123\n")).concat();
+    for user in users {
+        script += &format!(
+            "#! sign --officer {user} --public-key {user}.pub {user}.reg\n#! setup loginHSM CU {user} crypto123\n\
+             #! setup registerQuorumPubKey CU {user} {user}.reg {user}.reg.sig {user}.pub\n"
+        );
+    }
+    script += &format!(
+        "#! setup {ALICE}\n#! setup genSymKey -t 31 -s 32 -l k -u 4,5 -m_value 3\n{ALICE}\n{lines}\n"
+    );
+    let directory = tempfile::tempdir().unwrap();
+    run(console(&["--dev", "2", "--yes", "--on-refusal", "ignore"]).current_dir(directory.path()), &script)
+}
+
+/// Returns the lines by which some users approve one change of key 6. `name` is for their files.
+fn approval(name: &str, approvers: &str) -> String {
+    let sign = |user| format!("#! sign --officer {user} --type CU --approval {name}.txt {name}.token\n");
+    let signatures: String = approvers.split(' ').map(sign).collect();
+    format!("getToken 6 alice {name}.token 6\n{signatures}approveToken {name}.txt\n")
+}
+
+/// Returns the rows that `listKeys` has printed for key 6, with single blanks.
+fn rows_of_key(output: &str) -> Vec<String> {
+    let rows = output.lines().filter(|line| line.starts_with("6 "));
+    rows.map(|row| Vec::from_iter(row.split_whitespace()).join(" ")).collect()
 }
 
 /// Gives each user's share to no server, to all, to one cluster, or to any servers.
