@@ -30,7 +30,7 @@ const REPEATED: &str = "[repeated] ";
 const ANY_NAMES: &str = "[names]";
 
 /// The words between `{` and `}` in a retired sentence are the item of a list, mostly with one item for each server.
-/// A list may have as many items as the session has servers, and always as many as the largest cluster has HSMs.
+/// A list may have this many items, or one for each of the session's servers if there are more.
 const MAX_CLUSTER_SIZE: usize = 32;
 
 static RETIRED_SENTENCES: LazyLock<Vec<Sentence>> =
@@ -132,9 +132,11 @@ pub(crate) fn blanked<'e>(
             for _ in 0..candidate.max_occurrences {
                 let Some((start, mut length)) = find(&line_wordings, sentence, hsms) else { break };
                 if sentence.ends_with(ANY_NAMES) {
-                    // After a line that ends with a comma, the names go on in the next line.
-                    let from_last_line = lines.iter().skip(start + length - 1);
-                    length += from_last_line.take_while(|line| line.trim_end().ends_with(',')).count();
+                    let Some(with_names) = length_with_names(lines.iter().skip(start).copied(), sentence)
+                    else {
+                        break;
+                    };
+                    length = with_names;
                 }
                 for (line, text) in lines.iter_mut().zip(&mut line_wordings).skip(start).take(length) {
                     *line = "";
@@ -210,6 +212,22 @@ fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usi
     None
 }
 
+/// `lines` begin with a sentence that ends with [`ANY_NAMES`]. Returns how many of the lines the sentence takes up, or
+/// `None` if it does not end with such names. Each name has a comma after it, except the last, which ends its line.
+fn length_with_names<'l>(lines: impl Iterator<Item = &'l str>, sentence: &str) -> Option<usize> {
+    let words_before_names = sentence.split(' ').count().saturating_sub(1);
+    let mut words = Vec::new();
+    for (length, line) in (1..).zip(lines) {
+        words.extend(line.split_whitespace());
+        if let Some([others @ .., last]) = words.get(words_before_names..)
+            && !last.ends_with(',')
+        {
+            return others.iter().all(|name| name.ends_with(',')).then_some(length);
+        }
+    }
+    None
+}
+
 /// Converts the changes to the `blanked` text into changes to the `expected` text. A line that was blanked is put back,
 /// and is never removed.
 pub(crate) fn restored(changes: Vec<Change>, expected: &str, blanked: &str) -> Vec<Change> {
@@ -256,5 +274,13 @@ mod tests {
     fn wrapped_names_are_blanked_up_to_the_last() {
         let expected = "On servers 0,1, the key is\nshared with bob,\ncarol, dave,\nerin\nfailed\n";
         assert_eq!(blanked(expected, "", &[], &[], 1), "\n\n\n\nfailed\n");
+    }
+
+    #[test]
+    fn output_is_not_taken_for_names() {
+        for names in ["", "bob ", "bob,\n"] {
+            let expected = format!("On server 0, the key is shared with {names}shareKey failed\n");
+            assert_eq!(blanked(&expected, "", &[], &[], 1), expected);
+        }
     }
 }
