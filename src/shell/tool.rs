@@ -110,17 +110,18 @@ impl Tool {
         }
     }
 
-    /// Says that a word is none of this tool's commands, and suggests a similar command. The word itself is left out.
-    pub(crate) fn explain_unknown(self, word: &str) -> String {
-        let error = match self {
-            Self::Console => cmu::COMMANDS.find(word).err(),
-            Self::Keys => kmu::COMMANDS.find(word).err(),
-            Self::Cli => Some(LookupError::Nothing {
-                word: word.to_owned(),
-                nearest: nearest(word, cli::first_words()),
-            }),
+    /// Says that no tool has a command, and suggests a similar command of any tool. The word itself is left out.
+    pub(crate) fn explain_unknown(word: &str) -> String {
+        let error = match cmu::COMMANDS.find(word) {
+            Err(error @ (LookupError::Ambiguous { .. } | LookupError::Nothing { nearest: Some(_), .. })) => {
+                error
+            }
+            Err(LookupError::Nothing { nearest: None, .. }) | Ok(_) => {
+                let others = kmu::COMMANDS.iter().map(|command| command.name).chain(cli::first_words());
+                LookupError::Nothing { word: word.to_owned(), nearest: nearest(word, others) }
+            }
         };
-        error.map(|error| error.without_word()).unwrap_or_default()
+        error.without_word()
     }
 
     /// Returns the full name of a line's command. Returns `None` for `cloudhsm-cli`, whose names have several words.

@@ -45,9 +45,8 @@ pub(crate) enum FindingKind {
     NoTestInDirectory,
     #[error("this is a setup file, and there is no test to check")]
     OnlySetup,
-    /// The text is as for `NoScript`.
-    #[error("neither a session with its prompts nor a script of commands: {0}")]
-    NoSession(String),
+    #[error("neither a session with its prompts nor a script of commands")]
+    NoSession,
     #[error("nothing was run, because of a merge conflict from here to line {0}; resolve it by hand")]
     MergeConflict(usize),
     #[error("this password is masked; write it out, or use -env NAME in its place")]

@@ -49,7 +49,7 @@ impl FindingKind {
             | Self::NoCluster
             | Self::NoTestInDirectory
             | Self::OnlySetup
-            | Self::NoSession(_)
+            | Self::NoSession
             | Self::MergeConflict(_)
             | Self::MaskedInTranscript
             | Self::MaskedInPage

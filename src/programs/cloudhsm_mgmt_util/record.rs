@@ -82,7 +82,7 @@ impl RecordArguments {
         match file.saved.kind() {
             Kind::Script => {}
             Kind::Transcript => return Err(invalid(vec![FindingKind::Transcript.into()])),
-            Kind::Other => return Err(invalid(vec![file.saved.why_no_script(FindingKind::NoScript)])),
+            Kind::Other => return Err(invalid(vec![file.saved.why_no_script()])),
         }
         transcript::refuse_conflicts(&file.saved.text).map_err(invalid)?;
         reject_passwords(&self.hsms, &file).map_err(invalid)?;

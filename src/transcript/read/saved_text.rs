@@ -68,18 +68,18 @@ impl SavedText {
         }
     }
 
-    /// Returns the finding for a text of [`Kind::Other`], at the line that is no command. `kind` is given the reason.
-    /// The reason quotes nothing of the line, because any of its words may be a password.
-    pub(crate) fn why_no_script(&self, kind: fn(String) -> FindingKind) -> Finding {
+    /// Returns the finding for a text of [`Kind::Other`], at the line that is no command. It quotes nothing of the
+    /// line, because any of the words may be a password.
+    pub(crate) fn why_no_script(&self) -> Finding {
         let Some((index, line)) = self.first_input() else {
-            return kind("it has no command".to_owned()).into();
+            return FindingKind::NoScript("it has no command".to_owned()).into();
         };
         let (word, _) = split(&line).unwrap_or_default();
         let reason = match Tool::intended(&line) {
             Some(tool) => format!("not a valid command of {}", tool.name()),
-            None => Tool::of(&self.text).explain_unknown(word),
+            None => Tool::explain_unknown(word),
         };
-        kind(reason).at(index.saturating_add(1))
+        FindingKind::NoScript(reason).at(index.saturating_add(1))
     }
 
     /// Returns the first line that a script would run, and its index.

@@ -104,10 +104,10 @@ fn a_first_line_that_is_no_command_is_named_without_its_words() {
             3,
             "unknown command; did you mean loginHSM?",
         ),
-        ("genSymKy -l hunter2x\nfindKey\n", 1, "unknown command; did you mean genSymKey?"),
-        ("logn --password hunter2x\nuser list\n", 1, "unknown command; did you mean login?"),
+        ("#! tool key_mgmt_util\ngenSymKy -l hunter2x\n", 2, "unknown command; did you mean genSymKey?"),
+        ("logn --password hunter2x\n", 1, "unknown command; did you mean login?"),
         ("hunter2x\n", 1, "unknown command"),
-        ("hunter2x\nuser list\n", 1, "unknown command"),
+        ("creatUser CU bob hunter2x\nuser list\n", 1, "unknown command; did you mean createUser?"),
         ("user crate --password hunter2x\n", 1, "not a valid command of cloudhsm-cli"),
     ] {
         let file = Kept::new(script);

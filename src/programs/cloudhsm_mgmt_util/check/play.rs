@@ -54,7 +54,10 @@ impl CheckArguments {
                 recording.run(hsms, worker, self.stop_rule())
             }
             (None, Kind::Script) => Err(FindingKind::Script.into()),
-            (None, Kind::Transcript | Kind::Other) => Err(file.saved.why_no_script(FindingKind::NoSession)),
+            (None, Kind::Other) if self.update => {
+                return Err(vec![FindingKind::NoSession.into(), file.saved.why_no_script()]);
+            }
+            (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
         };
 
         played.map_err(|error| {
