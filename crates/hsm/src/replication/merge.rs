@@ -3,8 +3,8 @@
 //!
 //! If one HSM has applied all the operations that have changed the key on the other, its version *covers* the other's,
 //! and wins; see the module `causes`. Otherwise the stricter version wins: a deletion beats a change, and the merged
-//! key allows only what both versions allow. The result is the same on either HSM, and is newer than both versions, so
-//! all HSMs converge.
+//! key allows only what both versions allow, except that templates are not combined. The result is the same on either
+//! HSM, and is newer than both versions, so all HSMs converge.
 
 use std::collections::BTreeSet;
 
