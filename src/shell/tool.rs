@@ -110,7 +110,8 @@ impl Tool {
         }
     }
 
-    /// Says that no tool has a command, and suggests a similar command of any tool. The word itself is left out.
+    /// Says that `word` is no command, without quoting it. Suggests a similar command of the console, or else of
+    /// another tool.
     pub(crate) fn explain_unknown(word: &str) -> String {
         let error = match cmu::COMMANDS.find(word) {
             Err(error @ (LookupError::Ambiguous { .. } | LookupError::Nothing { nearest: Some(_), .. })) => {

@@ -17,6 +17,11 @@ const AMBIGUOUS_ID: &str = "An ID means different users on different servers; gi
 const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack a share\n\
     To script this, put these commands in a file by themselves, and pass --on-refusal ignore --on-error continue";
 
+/// Only a user who has a key on a server can approve there, so an approval in global mode fails if the shares differ.
+/// The repair after one command knows nothing of the next command's users, and could leave too few to approve it.
+const APPROVE_SEPARATELY: &str = "Before each command, get its approval in server mode, on the servers that have its shares\n\
+    Do not follow the advice that these commands print; afterwards, listKeys shows whether a share is left";
+
 /// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
 /// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
 /// which do not name both a key and users, or if one of those requests fails.
@@ -127,18 +132,21 @@ fn explain_unshare(
 /// Returns the commands that end the shares of `holders`. `answered` are the servers that have told their shares.
 ///
 /// The commands run in the current mode. The same command in the server mode of two HSMs would be two concurrent
-/// changes, after which replication withdraws any other share that only one of those HSMs has.
+/// changes, after which replication withdraws any other share that only one of those HSMs has. For a key with a
+/// quorum, the commands take that risk all the same; see [`names_on_each_server`].
 fn advise_unshare(handle: KeyHandle, m_value: u8, holders: &[&Holder], answered: &[usize]) -> String {
     let has_quorum = m_value > 1;
-    let groups = if has_quorum { group_by_server(holders, answered) } else { group_by_same_servers(holders) };
+    let groups =
+        if has_quorum { names_on_each_server(holders, answered) } else { names_with_same_servers(holders) };
     let commands = groups.iter().map(|names| format!("shareKey {handle} {} 0", names.join(",")));
     let steps = Vec::from_iter(commands).join(", then ");
 
     let mut lines = vec![format!("A server refuses to end a share that it lacks, so enter: {steps}")];
-    if has_quorum && groups.len() > 1 {
-        lines.push("Each command needs an approval of its own".to_owned());
-    }
-    if holders.iter().any(|holder| holder.servers != answered) {
+    let needs_ignore = holders.iter().any(|holder| holder.servers != answered);
+    if needs_ignore {
+        if has_quorum {
+            lines.push(APPROVE_SEPARATELY.to_owned());
+        }
         lines.push(ANSWER_IGNORE.to_owned());
     }
     lines.join("\n")
@@ -146,7 +154,7 @@ fn advise_unshare(handle: KeyHandle, m_value: u8, holders: &[&Holder], answered:
 
 /// Returns one group of names for all users whose shares are on the same servers. If bob's share is on servers 0 and 1,
 /// and carol's on server 0, the groups are `carol` and `bob`. So one command ends a user's share on all servers.
-fn group_by_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
+fn names_with_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
     let mut groups: BTreeMap<&[usize], Vec<String>> = BTreeMap::new();
     for Holder { name, servers } in holders {
         groups.entry(servers).or_default().push(name.to_string());
@@ -154,10 +162,12 @@ fn group_by_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
     groups.into_values().collect()
 }
 
-/// Returns the names that each server has, the largest group first. In the example above, the groups are `bob,carol`
-/// and `bob`. So one command ends all of a server's shares. A key with a quorum needs that, because after a first
-/// command, too few users may be left on the server to approve a second.
-fn group_by_server(holders: &[&Holder], servers: &[usize]) -> Vec<Vec<String>> {
+/// Returns the names of the holders on each server. In the example above, the groups are `bob,carol` and `bob`. So one
+/// command ends all of a server's shares. A key with a quorum needs that, because after a first command, too few users
+/// may be left on the server to approve a second.
+///
+/// The largest group comes first, because the command for a smaller group would end only some of that server's shares.
+fn names_on_each_server(holders: &[&Holder], servers: &[usize]) -> Vec<Vec<String>> {
     let mut groups = Vec::new();
     for number in servers {
         let on_server = holders.iter().filter(|holder| holder.servers.contains(number));
@@ -193,9 +203,9 @@ fn holders(shares: &BTreeMap<usize, Vec<UserRow>>) -> BTreeMap<String, Holder> {
 
 /// Explains that the `lists` have no such CU. A server that has sent no list may still have one.
 fn no_such_crypto_user(session: &Session<'_>, user: &UserRef, lists: &UserLists) -> String {
-    match lists.unasked(session) {
+    match lists.format_unanswered(session) {
         Some(servers) => {
-            format!("No server that responded lists {user} as a CU; {servers} could not be asked")
+            format!("No server that responded lists user {user} as a CU; {servers} could not be asked")
         }
         None => format!("User {user} is not a CU; listUsers shows the IDs"),
     }

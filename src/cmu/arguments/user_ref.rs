@@ -138,7 +138,7 @@ impl UserLists {
     }
 
     /// Returns those of the command's servers that have sent no list, as in `servers 1,2`, or `None` if all have.
-    pub(in crate::cmu) fn unasked(&self, session: &Session<'_>) -> Option<String> {
+    pub(in crate::cmu) fn format_unanswered(&self, session: &Session<'_>) -> Option<String> {
         let mut servers = session.scope();
         servers.retain(|number| !self.0.iter().any(|(listed, _)| listed == number));
         (!servers.is_empty()).then(|| format_servers(&servers))
@@ -153,7 +153,7 @@ impl UserLists {
         match candidates.len() {
             0 if !self.0.is_empty() => {
                 let caveat = self
-                    .unasked(session)
+                    .format_unanswered(session)
                     .map(|servers| format!("The user may exist on {servers}, which could not be asked"));
                 let suggestion = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
                 session.remark =

@@ -69,7 +69,7 @@ fn following_the_advice_in_a_file_ends_random_shares_that_it_has_described_truly
 fn one_approval_serves_all_users_whose_shares_are_on_the_same_servers() {
     let approved = approval("first", "alice bob carol");
     let hint = with_quorum_key(&format!("{approved}shareKey 6 bob,carol,dave 0")).with_code(1).stderr;
-    assert!(!hint.contains("approval of its own"), "{hint}");
+    assert!(!hint.contains("in server mode"), "{hint}");
 
     let steps = after(&hint, STEPS).unwrap().replace(", then ", "\n");
     let output = with_quorum_key(&format!("{approved}{steps}\nlistKeys")).with_code(0).stdout;
@@ -88,7 +88,10 @@ fn the_advice_leaves_no_share_that_too_few_users_can_approve_to_end() {
     // erin has no share, so that both servers refuse.
     let refused = format!("{differing}{on_server_0}{on_server_1}shareKey 6 bob,carol,erin 0");
     let hint = with_quorum_key(&refused).with_code(1).stderr;
-    assert!(hint.contains("Each command needs an approval of its own\n"), "{hint}");
+    assert!(
+        hint.contains("get its approval in server mode") && hint.contains("Do not follow the advice"),
+        "{hint}"
+    );
 
     let steps = Vec::from_iter(after(&hint, STEPS).unwrap().split(", then "));
     let [first, second] = steps[..] else { panic!("{hint}") };
@@ -104,7 +107,7 @@ fn a_user_is_not_denied_while_a_server_is_down() {
     family.play("server 3\ncreateUser CU carol crypto123").with_code(0);
     family.stop(3);
 
-    let by_id = "No server that responded lists 5 as a CU; server 3 could not be asked\n";
+    let by_id = "No server that responded lists user 5 as a CU; server 3 could not be asked\n";
     let by_name = "The user may exist on server 3, which could not be asked\n";
     for (arguments, expected) in [("5 0", by_id), ("5 1", by_id), ("carol 0", by_name)] {
         let lines = format!("{ALICE}\nshareKey 6 {arguments}\n");

@@ -22,11 +22,11 @@
 //!    have changed the other ([`causes`]). If exactly one version covers the other, it wins. If not, the merged key
 //!    allows only what both versions allow. But labels and templates cannot be combined: the version with more changes
 //!    gives the label, and if both versions have wrap or unwrap templates, it gives the templates, too. With equal
-//!    numbers of changes, the version with the greater state does.
+//!    numbers of changes, the version whose state is the greater hash gives them.
 //! 5. The result waits if this HSM lacks one of the key's users, or cannot store the key. Otherwise the result replaces
 //!    this HSM's key, and the two histories are joined.
 //!
-//! In steps 1 and 3, a version with 0 changes is found in a history by its state alone; see `Version::counts_as`.
+//! In steps 1 and 3, a version with 0 changes, such as a copy from `syncKey`, is found in a history by its state alone.
 //!
 //! # Invariants, and where they fail
 //!
@@ -38,8 +38,9 @@
 //!   different keys with one handle do not converge. Nor does a key that waits, which gets no revocations meanwhile.
 //! * **A withdrawn share, trust or permission stays withdrawn** until it is granted again. This can fail if two HSMs
 //!   reach the same state by different changes, even with different numbers of changes, because steps 1 and 3 then
-//!   take the versions for one line of changes. It can also fail if one HSM withdraws and grants again while another
-//!   withdraws. A withdrawal that changes nothing on its HSM makes no version, and so withdraws nothing elsewhere.
+//!   take one version for an ancestor of the other. It can also fail if one HSM withdraws and grants again while
+//!   another withdraws. A withdrawal that changes nothing on its HSM makes no version, and so withdraws nothing
+//!   elsewhere.
 //! * **The later of a deletion and a restoration wins.** This can fail if the HSMs' clocks differ, after
 //!   [`MAX_TOMBSTONES`] later deletions, or if a restored key changes 255 times while some HSM still has only the
 //!   deletion. That HSM may be down, or the key may wait there for a user.

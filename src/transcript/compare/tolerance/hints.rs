@@ -212,8 +212,8 @@ fn find(lines: &[String], sentence: &str, hsms: &[String]) -> Option<(usize, usi
     None
 }
 
-/// `lines` begin with a sentence that ends with [`ANY_NAMES`]. Returns how many of the lines the sentence takes up, or
-/// `None` if it does not end with such names. Each name has a comma after it, except the last, which ends its line.
+/// Returns how many of `lines` a sentence with [`ANY_NAMES`] takes up, or `None` if other text stands in place of the
+/// names. Each name has a comma after it, except the last, which ends its line.
 fn length_with_names<'l>(lines: impl Iterator<Item = &'l str>, sentence: &str) -> Option<usize> {
     let words_before_names = sentence.split(' ').count().saturating_sub(1);
     let mut words = Vec::new();
