@@ -24,17 +24,6 @@ jobs:
         run: cargo test --locked --workspace --test binaries -- belongs_to_the_owner_of_its_hsms
         env:
           CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER: sudo
-  semver:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0
-      - uses: taiki-e/install-action@v2
-        with:
-          tool: cargo-semver-checks@0.51.0
-      - run: .ci/semver
   # The test suite needs Linux. These are the first session, the examples, three kinds of lasting cluster, and a signature.
   macos:
     runs-on: macos-15

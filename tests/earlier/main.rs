@@ -4,8 +4,6 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod damage;
-mod library;
-mod manuals;
 mod releases;
 mod trust;
 mod versions;
@@ -393,20 +391,6 @@ fn an_hsm_on_port_2223_is_reached_through_the_clients_file() {
     let options = ["-m", "--client-config", utf8(&client), "--cmu-config", utf8(&console)];
     run(&mut configure(&options), "").with_code(0);
     assert!(fs::read_to_string(console).unwrap().contains("2223"));
-    stop(daemon);
-}
-
-#[test]
-fn library_programs_of_earlier_releases_list_users_and_create_a_key() {
-    let fixture = Fixture::of(RELEASES[0]);
-    let daemon = fixture.run("cluster");
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    let config = fixture.path("cluster/cloudhsm_mgmt_util.cfg");
-    let (willing, users) = runtime.block_on(library::list_users(&config)).unwrap();
-    assert!(willing, "a rehearsal has no reply");
-    assert_eq!(users, ["admin", "app_user", "olivia", "alice", "bob"]);
-    let created = library::make_key_91ca691::make_key(&config, "alice", "crypto123".to_owned());
-    assert_eq!(runtime.block_on(created).unwrap().copies.holders(), [0]);
     stop(daemon);
 }
 

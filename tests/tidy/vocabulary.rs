@@ -104,15 +104,9 @@ fn assert_no_violations(check: impl Fn(&Path, &str) -> Vec<String>) {
     assert!(violations.is_empty(), "\n{}", violations.join("\n"));
 }
 
-/// Returns all Rust files, except those that exist to keep old names working.
 fn checked_sources() -> Vec<(PathBuf, String)> {
-    let uses_old_names = |path: &Path| {
-        path.ends_with("src/deprecated.rs")
-            || path.starts_with("tests/earlier/programs")
-            || path == Path::new("tests/earlier/library.rs")
-    };
     let all = ["src", "crates", "tests", "benches", "examples", "fuzz"].into_iter().flat_map(sources);
-    all.filter(|(path, _)| !uses_old_names(path) && path != Path::new(file!())).collect()
+    all.filter(|(path, _)| path != Path::new(file!()) && !path.ends_with("src/deprecated.rs")).collect()
 }
 
 fn private_words(path: &Path, text: &str) -> Vec<String> {
