@@ -70,9 +70,6 @@
 
 pub use ::{client, crypto, files, hsm, key_file, protocol, wire};
 pub use client::{cluster, interrupt};
-pub use deprecated::hsmd;
-#[cfg(feature = "service")]
-pub use deprecated::service;
 pub use files::config;
 
 pub mod arguments;
@@ -83,7 +80,6 @@ pub mod command_log;
 mod common;
 pub mod configure;
 pub mod console;
-mod deprecated;
 pub mod dev;
 mod executable;
 pub mod generate;
@@ -101,5 +97,3 @@ pub mod testbed;
 pub mod transcript;
 pub mod translate;
 pub mod waiting;
-
-pub use deprecated::foreign;

@@ -30,7 +30,6 @@ mod user;
 
 use clap::Subcommand;
 
-pub use crate::deprecated::cli::*;
 pub(crate) use grammar::{accepts, command_name, command_name_in, first_words, is_command, names_command};
 pub use language::language;
 pub use line::{Line, LineCommand, read, with_successor};

@@ -50,5 +50,3 @@ pub use session::{Caution, OnRefusal, Session};
 pub use stop::{CommandError, Stop};
 pub(crate) use syntax_check::{Mode, SyntaxCheck};
 pub use tally::{Retention, Row, Tally, Unreachable};
-
-pub use crate::deprecated::cmu::*;

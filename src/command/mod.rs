@@ -30,8 +30,6 @@ pub(crate) use unknown::is_like_secret;
 use protocol::quorum::Service;
 use protocol::{Access, Operation};
 
-pub use crate::deprecated::command::*;
-
 /// The declaration of a command. `A` is the tool's action type, which holds the parsed arguments and can run the
 /// command.
 pub struct Command<A: ?Sized + 'static> {

@@ -36,8 +36,6 @@ pub use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, re
 pub use replace::{ReplaceError, Replacement};
 pub use template::ConfigTemplate;
 
-pub use crate::deprecated::configure::*;
-
 /// The path of the client daemon's configuration in AWS's package.
 pub const CLIENT_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 

@@ -65,8 +65,6 @@ pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;
 
-pub use crate::deprecated::console::*;
-
 /// The input and output of a session's commands.
 ///
 /// The table shows what the methods do for four kinds of user. The first two use a [`Terminal`], which assumes an

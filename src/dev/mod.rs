@@ -14,7 +14,6 @@ mod pairing;
 mod sharing;
 mod throwaway;
 
-pub use crate::deprecated::dev::*;
 pub use cluster_type::{ClusterModeError, TypeArguments};
 pub use error::DevError;
 #[cfg(feature = "service")]

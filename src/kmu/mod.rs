@@ -37,5 +37,3 @@ pub use session::{Logins, ServerResults, Session};
 pub use single::{SingleCommand, SingleError};
 pub use start::{list_commands, start_up};
 pub use stop::{CommandOutput, Stop};
-
-pub use crate::deprecated::kmu::*;

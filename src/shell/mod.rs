@@ -22,7 +22,6 @@ use crate::common::tilde_hint;
 use crate::console::{Console, Input};
 use crate::outcome::{CommandResult, Outcome};
 
-pub use crate::deprecated::shell::*;
 pub(crate) use intended_selection::intended_selection;
 pub(crate) use masked::redact_for_any_tool;
 pub use misplaced::{Prompt, for_command_line};

@@ -20,8 +20,6 @@ use files::{AccessError, read_text};
 use protocol::quorum::ApproveToken;
 use protocol::user::UserType;
 
-pub use crate::deprecated::approval::*;
-
 /// The maximum number of approvers in a file, as in AWS's `cloudhsm_mgmt_util` (CMU).
 pub const MAX_APPROVALS: usize = 20;
 

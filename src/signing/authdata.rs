@@ -13,8 +13,6 @@ use files::{self, AccessError, OverwriteError, Readers, read_text};
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor::{Digest, NewSecondFactor, SignedDigests};
 
-pub use crate::deprecated::authdata::*;
-
 /// The contents of an authentication data file, in AWS's format.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]

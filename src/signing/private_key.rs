@@ -15,8 +15,6 @@ use protocol::Secret;
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor;
 
-pub use crate::deprecated::private_key::*;
-
 /// An officer's private key, which is always RSA with 2048 bits.
 pub struct PrivateKey {
     pair: RsaKeyPair,

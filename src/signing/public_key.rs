@@ -6,8 +6,6 @@
 use super::throwaway;
 use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lines, read};
 
-pub use crate::deprecated::public_key::*;
-
 /// An error in loading a public key.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say it")]

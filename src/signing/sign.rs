@@ -17,8 +17,6 @@ use files::{
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
 
-pub use crate::deprecated::sign::*;
-
 /// The maximum size of a file to sign, in bytes.
 const MAX_INPUT: u64 = 256 * 1024;
 

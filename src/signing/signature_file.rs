@@ -3,8 +3,6 @@
 use files::{AccessError, read};
 use protocol::quorum::SIGNATURE;
 
-pub use crate::deprecated::signature_file::*;
-
 /// An error in loading a signature file.
 #[derive(Debug, thiserror::Error)]
 pub enum SignatureFileError {

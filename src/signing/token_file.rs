@@ -4,8 +4,6 @@
 use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
 
-pub use crate::deprecated::token_file::*;
-
 /// An error in loading a token file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadTokensError {

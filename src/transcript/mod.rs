@@ -94,7 +94,6 @@ mod runbook;
 mod severity;
 mod stage;
 
-pub use crate::deprecated::transcript::*;
 pub(crate) use compare::evaluation::OnWarning;
 pub use compare::part::Strictness;
 pub(crate) use compare::stop::StopRule;

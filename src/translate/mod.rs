@@ -74,8 +74,6 @@ pub use crate::shell::Tool;
 pub use line::Line;
 pub use state::Variable;
 
-pub use crate::deprecated::translate::*;
-
 /// Information about the scripts that their text does not contain.
 #[derive(Default)]
 pub struct Options {

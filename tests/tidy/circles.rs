@@ -39,9 +39,7 @@ fn roots(dir: &str) -> Vec<String> {
 /// Returns the modules that each file imports from. Its ancestors are excluded, because they only declare their
 /// children.
 fn imports(root: &str) -> BTreeMap<Module, BTreeSet<Module>> {
-    let mut files = files(Path::new(root), "rs");
-    // A module re-exports its old names from this file, which refers back to the new ones.
-    files.retain(|(path, _)| !path.ends_with("src/deprecated.rs"));
+    let files = files(Path::new(root), "rs");
     let modules: BTreeSet<Module> = files.iter().map(|(path, _)| module_of(path)).collect();
     let defining_module = |importer: &Module, path: &str| {
         let mut names: Module = path.split("::").map(str::to_owned).collect();

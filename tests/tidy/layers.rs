@@ -79,7 +79,7 @@ fn violations(layer: &Layer) -> Vec<String> {
     for (file, text) in layer.files() {
         for path in paths(&file, &text) {
             let other = path.strip_prefix("crate::").filter(|path| !begins_with(path, layer.name));
-            let Some(path) = other.filter(|path| !begins_with(path, "deprecated")) else { continue };
+            let Some(path) = other else { continue };
             match entry_of(layer.uses, path) {
                 Some(entry) => drop(unused.remove(entry)),
                 None => wrong.push(format!("{} uses {path}", file.display())),
@@ -110,7 +110,6 @@ fn every_layer_is_listed_after_its_dependencies() {
     let mut found: BTreeSet<String> =
         found.map(|path| path.file_name().unwrap().to_string_lossy().into()).collect();
     assert!(found.remove("lib"), "it only declares the layers");
-    assert!(found.remove("deprecated"), "it only holds aliases");
     let rows: BTreeSet<String> = LAYERS.iter().map(|layer| layer.name.to_owned()).collect();
     let mismatches: Vec<_> = found.symmetric_difference(&rows).collect();
     assert!(mismatches.is_empty(), "modules without a row, or rows without a module: {mismatches:?}");

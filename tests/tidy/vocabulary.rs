@@ -81,8 +81,7 @@ fn the_checks_find_violations_and_nothing_else() {
     assert_eq!(tuple_bindings(bad.parse().unwrap()).len(), 1);
 
     let good = r#"
-        pub use crate::deprecated::Folder;
-        /// Iterates over `folder`, and indeed makes room.
+                /// Iterates over `folder`, and indeed makes room.
         /// It is a second sentence.
         fn list() {
             let (a, b) = split("folder");
@@ -106,7 +105,7 @@ fn assert_no_violations(check: impl Fn(&Path, &str) -> Vec<String>) {
 
 fn checked_sources() -> Vec<(PathBuf, String)> {
     let all = ["src", "crates", "tests", "benches", "examples", "fuzz"].into_iter().flat_map(sources);
-    all.filter(|(path, _)| path != Path::new(file!()) && !path.ends_with("src/deprecated.rs")).collect()
+    all.filter(|(path, _)| path != Path::new(file!())).collect()
 }
 
 fn private_words(path: &Path, text: &str) -> Vec<String> {
@@ -136,17 +135,11 @@ fn replacement(text: &str, words: &[(&str, &'static str)]) -> Option<&'static st
     words.iter().find(|(word, _)| is_used(word)).map(|(_, term)| *term)
 }
 
-/// Returns the identifiers in a file, except in the statements that re-export deprecated names.
+/// Returns the identifiers in a file.
 fn names_in(text: &str) -> Vec<String> {
     fn collect(tokens: TokenStream, names: &mut Vec<String>) {
-        let mut tokens = tokens.into_iter().peekable();
-        while let Some(token) = tokens.next() {
+        for token in tokens {
             match token {
-                TokenTree::Ident(name)
-                    if name == "deprecated" && tokens.peek().is_some_and(|next| is_punct(next, ':')) =>
-                {
-                    tokens.find(|token| is_punct(token, ';'));
-                }
                 TokenTree::Ident(name) => names.push(name.to_string()),
                 TokenTree::Group(group) => collect(group.stream(), names),
                 TokenTree::Punct(_) | TokenTree::Literal(_) => {}

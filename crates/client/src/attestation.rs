@@ -21,8 +21,6 @@ use protocol::key::KeyHandle;
 use wire::Limits;
 use wire::certificate::{check_message, parse};
 
-pub use crate::deprecated::attestation::*;
-
 /// A predicate that the attested attributes of each key must satisfy.
 pub type AsExpected<'a> = &'a dyn Fn(&Attributes) -> bool;
 

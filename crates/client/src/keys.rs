@@ -25,8 +25,6 @@ use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle,
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
-pub use crate::deprecated::keys::*;
-
 /// The HSMs that get a new key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Placement {

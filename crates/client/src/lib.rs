@@ -32,7 +32,6 @@ pub mod cluster;
 mod commit;
 mod connection;
 pub mod copying;
-mod deprecated;
 pub mod dispatch;
 mod error;
 mod health;
@@ -53,8 +52,6 @@ pub mod transport;
 mod usage;
 
 pub use connection::{Connection, Coverage, Key, Presence};
-#[expect(deprecated, reason = "it re-exports the earlier name")]
-pub use deprecated::ask;
 pub use error::{Error, Missed};
 pub use pool::Client;
 pub use restrictions::{RestrictionError, Restrictions};

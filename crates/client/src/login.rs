@@ -9,8 +9,6 @@ use crate::dispatch::{ServerResults, send_to_each, send_to_one};
 use protocol::session::{GetTicket, JoinLogin, Login, Logout, Ticket};
 use protocol::{Refusal, Secret};
 
-pub use crate::deprecated::login::*;
-
 /// Logs in to every HSM. [`outcome`] says whether the user is logged in.
 ///
 /// # Errors

@@ -7,8 +7,6 @@ use crate::cluster::{Cluster, PrepareError, PreparedRequest, Server, ServerError
 use crate::dispatch::{ServerResults, send_to_each};
 use protocol::quorum::{ApproveToken, GetToken, Token};
 
-pub use crate::deprecated::tokens::*;
-
 /// An HSM has provided no usable token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {

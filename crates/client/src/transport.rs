@@ -16,8 +16,6 @@ use protocol::key::KeyHandle;
 use protocol::wrap::{UnwrapHost, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
-pub use crate::deprecated::transport::*;
-
 /// The mechanism that wraps values in transit.
 pub const MECHANISM: WrapMechanism = WrapMechanism::AesWrapPkcs5;
 

@@ -4,8 +4,6 @@ use der::asn1::ObjectIdentifier;
 
 use protocol::key::Curve;
 
-pub use crate::deprecated::curve::*;
-
 /// Returns the identifier of a curve (RFC 5480, SEC 2, RFC 8410).
 #[must_use]
 pub fn oid(curve: Curve) -> ObjectIdentifier {

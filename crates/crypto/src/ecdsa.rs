@@ -3,8 +3,6 @@
 use der::asn1::UintRef;
 use der::{Decode, Encode};
 
-pub use crate::deprecated::ecdsa::*;
-
 /// Converts a DER signature to r and s, each padded with leading zeros to half of `length` bytes. Returns `None` if the
 /// signature is malformed or does not fit.
 #[must_use]

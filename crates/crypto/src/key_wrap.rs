@@ -7,8 +7,6 @@ use aes_kw::{KeyInit, KwAes128, KwAes192, KwAes256, KwpAes128, KwpAes192, KwpAes
 use aws_lc_rs::error::Unspecified;
 use zeroize::Zeroizing;
 
-pub use crate::deprecated::key_wrap::*;
-
 /// The block size of RFC 3394, in bytes. A wrapped value is one block longer than its padded plaintext.
 const BLOCK: usize = 8;
 

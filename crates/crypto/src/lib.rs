@@ -5,7 +5,6 @@
 //! response, so that only the client that asked for it can read it.
 
 pub mod curve;
-mod deprecated;
 pub mod digest;
 pub mod ecdsa;
 pub mod key_wrap;

@@ -18,8 +18,6 @@ use protocol::SecretBytes;
 use protocol::cipher::ONE_TIME_KEY;
 use protocol::wrap::SealedBytes;
 
-pub use crate::deprecated::sealing::*;
-
 /// The ephemeral key pair of a client that expects a sealed response.
 pub struct Recipient {
     private: PrivateKey,

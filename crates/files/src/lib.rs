@@ -7,7 +7,6 @@
 
 mod access_log;
 pub mod config;
-mod deprecated;
 mod descriptor;
 mod json;
 pub mod limit;
@@ -56,9 +55,6 @@ pub use warning::{
     line_break_note, password_notes, report_warning, report_warnings_with, warn_of_line_break,
     whitespace_notes,
 };
-
-#[expect(deprecated, reason = "keeps the earlier paths")]
-pub use deprecated::{InUtf8, NotWritten, Unreadable, UnreadableFile, without_number};
 
 /// An error reading a file, with the file's path.
 #[derive(Debug, thiserror::Error)]

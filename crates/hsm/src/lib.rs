@@ -21,7 +21,6 @@ mod computation;
 mod context;
 mod copied;
 mod creation;
-mod deprecated;
 mod derivation;
 mod device;
 mod event;
@@ -104,11 +103,6 @@ pub use work::{Material, NewKey, Work, WorkOutput};
 use audit::{AuditHead, AuditRecord};
 pub use audit::{AuditedCommand, CommandCount, CountedRecord, KeyRecord};
 use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use deprecated::{
-    AlikeCommands, Computed, Copied, Done, Followed, Lost, Mark, NotRead, Offered, Order, Performed, Prints,
-    State, Tallied, Worked,
-};
 use key::MAX_SHARED;
 use keys::Keys;
 use lost::LostShares;

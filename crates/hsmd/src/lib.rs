@@ -15,7 +15,6 @@
 
 pub mod auditing;
 pub mod cryptography;
-mod deprecated;
 pub mod engine;
 pub mod faults;
 pub mod process;

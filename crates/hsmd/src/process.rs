@@ -4,9 +4,6 @@
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::TooFewFiles;
-
 /// The error for a limit on open files that is too low to run.
 #[derive(Debug, thiserror::Error)]
 #[error(

@@ -6,7 +6,6 @@
 //! A private key's file may also be a [fake PEM file](fake_pem). That has no secret, but a *reference* to a key that
 //! stays in the HSMs: the key's handle and its public numbers.
 
-mod deprecated;
 pub mod encoding;
 pub mod fake_pem;
 pub mod key_reference;
@@ -29,7 +28,6 @@ use fake_pem::Reference;
 use files::{AccessError, DamagedPem, first_pem_block, read};
 use protocol::key::{KeyHandle, KeyType};
 
-pub use deprecated::*;
 pub use pem_text::encode;
 pub use unsupported::UnsupportedKeyError;
 

@@ -9,8 +9,6 @@ use files::os_error_text;
 use hsmd::serving::socket;
 use hsmd::storage::directory::{DirectoryError, hsm_directories};
 
-pub use crate::deprecated::NotReady;
-
 /// An error waiting for HSMs to start.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]

@@ -7,9 +7,6 @@ use x509_parser::prelude::FromDer;
 
 use super::metadata::RequestMetadata;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::NotACertificate;
-
 /// Requests one of the HSM's certificates.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct GetCertificate {

@@ -9,9 +9,6 @@ use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 use super::user::{UserId, UserType};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{KeyPrint, KeyPrints, Print, UserPrint, UserPrints};
-
 /// A keyed hash of a value. Within one clone family, equal values have equal fingerprints. A fingerprint reveals
 /// nothing about the value.
 pub type Fingerprint = [u8; 16];

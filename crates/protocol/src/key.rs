@@ -11,7 +11,6 @@ pub use super::parameter_set::ParameterSet;
 pub use super::signature::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, Signature, Verify};
 pub use super::template::{KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use super::user::UserId;
-pub use crate::deprecated::Hold;
 
 /// The type and size of a key to generate.
 ///

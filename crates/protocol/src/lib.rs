@@ -40,7 +40,6 @@ mod cluster_type;
 pub mod compare;
 pub mod creation;
 mod curve;
-mod deprecated;
 pub mod derivation;
 pub mod device;
 pub mod fence;
@@ -80,8 +79,6 @@ pub mod wrapped_file;
 pub mod wrapping;
 
 pub use cluster_type::ClusterType;
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use deprecated::{About, Wiped};
 pub use metadata::{Access, RequestMetadata};
 pub use operation::{Effect, Operation, Reply, Request, Visit};
 pub use refusal::Refusal;

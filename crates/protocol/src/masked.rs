@@ -11,8 +11,6 @@ use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 use super::user::UserId;
 
-pub use crate::deprecated::{Existing, Inserted, Place};
-
 /// An encrypted, authenticated copy, readable by HSMs of one clone family only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MaskedObject(#[serde(with = "super::byte_string")] pub Vec<u8>);

@@ -15,9 +15,6 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Answer;
-
 /// The current protocol version, which covers the messages, the operations and the refusals. A release that
 /// adds to any of these raises the version, and marks each addition with the new number: see
 /// [`release`](super::release).

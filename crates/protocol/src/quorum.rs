@@ -14,8 +14,6 @@ use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 pub use super::service::Service;
 use super::user_type::UserType;
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{NotTokens, TokenAbout};
 
 /// The maximum length of [`RegisterQuorumKey::token`], in bytes.
 pub const MAX_REGISTRATION_TOKEN: usize = 245;

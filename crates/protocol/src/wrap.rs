@@ -13,9 +13,6 @@ use super::metadata::RequestMetadata;
 use super::secret::SecretBytes;
 use super::wrapping::WrapMechanism;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Sealed;
-
 /// Wraps a key with another key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct WrapKey {

@@ -10,8 +10,6 @@ use super::flags::Flags;
 use super::key::{KeyClass, KeyType};
 use super::wrapping::WrapMechanism;
 
-pub use crate::deprecated::NotAWrappedFile;
-
 /// The contents of a wrapped key's file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrappedFile {

@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::key::{Hash, KeyType};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::NoSuchTagLength;
-
 /// A key wrapping mechanism. The numbers below are those by which `key_mgmt_util` selects a mechanism.
 ///
 /// New variants must be appended: their order is the wire format, and the format of wrapped key files.

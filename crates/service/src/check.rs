@@ -6,8 +6,6 @@ use std::time::Duration;
 
 use crate::http::{exchange, reason};
 
-pub use crate::deprecated::Unhealthy;
-
 /// A failed health check.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]

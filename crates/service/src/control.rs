@@ -14,8 +14,6 @@ use super::model::names::{BackupId, ClusterId};
 use files::{os_error_text, shell_argument};
 use hsmd::serving::socket::{self, Socket, encode};
 
-pub use crate::deprecated::NotBackedUp;
-
 /// A request on the control socket.
 #[derive(Serialize, Deserialize)]
 enum ControlRequest {

@@ -14,9 +14,6 @@ use crate::http::{exchange, reason};
 use crate::model::names::{ClusterId, Region};
 use crate::profile::{ProfileError, configured_region, variable};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Asked, NotDescribed};
-
 /// The service and region in which to look up a cluster.
 pub struct ClusterLookup {
     /// The service's URL. The default is the one in the environment, or else `http://127.0.0.1:4225`.

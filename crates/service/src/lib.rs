@@ -13,12 +13,9 @@ pub mod account;
 pub mod api;
 pub mod check;
 pub mod control;
-mod deprecated;
 pub mod describe;
 pub mod error;
 mod http;
 pub mod model;
 pub mod profile;
 pub mod run;
-
-pub use deprecated::{failure, front};

@@ -17,8 +17,6 @@ pub use super::path::is_trusted_version_1;
 pub use super::signature::{KeyAlgorithm, check_signature};
 pub use super::trust_error::TrustError;
 pub use super::x509::{check_dates, is_version_1, parse};
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Distrust, is_about, vouches_for_version_1};
 
 /// The prefix that a cluster certificate's common name must have. If any name were accepted, the holder of another
 /// certificate from the same CA, a client's for instance, could pose as an HSM.

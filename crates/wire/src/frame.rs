@@ -14,9 +14,6 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use protocol::WipedBytes;
 use protocol::message::{Call, Terms};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Garbage, MAX_ANSWER};
-
 /// The maximum size of the first frame in either direction, when neither side has authenticated.
 pub const MAX_HELLO: usize = 1024;
 

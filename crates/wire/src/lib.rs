@@ -8,7 +8,6 @@
 
 pub mod anchor;
 pub mod certificate;
-mod deprecated;
 pub mod frame;
 pub mod identity;
 pub mod keepalive;
@@ -26,9 +25,6 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use tokio::time::{Sleep, sleep, timeout};
-
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use deprecated::TimedOut;
 
 /// The timeout for each phase of a connection, on either side.
 #[derive(Clone, Copy, Debug)]

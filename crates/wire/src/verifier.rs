@@ -24,8 +24,6 @@ use super::anchor::Anchor;
 use super::certificate::{self, TrustError};
 use super::identity::TlsIdentity;
 
-pub use crate::deprecated::Unusable;
-
 /// The servers that a client accepts.
 #[derive(Clone, Debug)]
 pub enum Trust {

@@ -25,14 +25,7 @@ pub trait Supervisor<O: Operation> {
     /// Reports a server's result of the dry run. All results are reported before the first call of
     /// [`failed`](Self::failed), because its decision may end the change. A server that passes is reported again later,
     /// because it may have passed only on a retry.
-    fn dry_run_completed(&mut self, server: &Server, result: Result<(), &ServerError>) {
-        #[expect(deprecated, reason = "earlier programs implement this method")]
-        self.rehearsed(server, result);
-    }
-
-    /// The earlier name of [`dry_run_completed`](Self::dry_run_completed).
-    #[deprecated = "implement `dry_run_completed`"]
-    fn rehearsed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
+    fn dry_run_completed(&mut self, _server: &Server, _result: Result<(), &ServerError>) {}
 
     /// Returns the numbers of the servers on which to repeat the dry run before [`failed`](Self::failed) is asked about
     /// this failure. By default, there are none. This method is not called in the commit.

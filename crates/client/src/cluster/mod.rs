@@ -93,8 +93,6 @@ pub use unlisted::{
 };
 pub use users::{authenticated_users, authenticated_users_uncounted};
 
-pub use crate::deprecated::cluster::*;
-
 pub(crate) use close::{CLOSE_WAIT, EndingLogins};
 pub(crate) use identity::{ClusterIdentity, foreign};
 pub(crate) use wait_policy::WaitPolicy;

@@ -21,8 +21,6 @@ use protocol::masked::{InsertOutcome, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, Maske
 
 pub use kinds::{Copyable, Key, Keys, User};
 
-pub use crate::deprecated::copying::*;
-
 /// An HSM that gets copies, and the result so far.
 pub struct Destination<Id> {
     /// The HSM's server number in the [`Cluster`].

@@ -38,5 +38,3 @@ pub use log::Log;
 pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
 pub use placeholder::PLACEHOLDER;
 pub use warning::{Warning, WarningKind};
-
-pub use crate::deprecated::Oddity;

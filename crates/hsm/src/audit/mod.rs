@@ -17,8 +17,6 @@ use protocol::key::KeyHandle;
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Broken, Tallied};
 #[cfg(test)]
 pub(crate) use command::MAX_ADDRESSES;
 pub use command::{AuditedCommand, CommandCount};

@@ -7,5 +7,3 @@
 pub mod line;
 pub mod log;
 pub mod segment;
-
-pub use crate::deprecated::piece;

@@ -18,9 +18,6 @@ use protocol::key::{Hash, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{authenticate, data::Unfit};
-
 /// The error for a key, mechanism and data that do not match, or for altered data. It deliberately does not say which
 /// of these was the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

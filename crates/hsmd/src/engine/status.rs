@@ -2,8 +2,6 @@
 
 use hsm::{Event, Totals};
 
-pub use crate::deprecated::Changes;
-
 /// An HSM's status at one moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the types say it")]

@@ -56,10 +56,6 @@ pub enum InjectError {
     /// A relay could not resume listening.
     #[error(transparent)]
     Relay(#[from] RelayError),
-    /// Never returned: faults now reach HSMs in other processes.
-    #[deprecated = "never returned"]
-    #[error("the HSMs run in another program")]
-    Elsewhere,
 }
 
 /// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in effect.

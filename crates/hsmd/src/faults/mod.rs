@@ -14,8 +14,6 @@ mod plan;
 mod relay;
 pub(crate) mod spec;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{DirectError, Directed, Direction, Door, NoDirection, StartError, What, obey};
 pub use fault::{ConnectionFault, Fault, FaultId};
 pub use injector::{
     CLONE_DIRECTORY, CLUSTER_VARIABLE, InjectError, Injector, has_fired, inject, inject_and_report_loss,

@@ -17,8 +17,6 @@ use time::{Duration, OffsetDateTime};
 use hsm::Identity;
 use wire::certificate::SUBJECT;
 
-pub use crate::deprecated::Vouching;
-
 /// The cluster's key and the certificates for it, all in PEM.
 pub(super) struct ClusterPki {
     /// The private key that all HSMs of the cluster share.

@@ -31,9 +31,6 @@ use crate::storage::settings::Settings;
 use files::os_error_text;
 use protocol::device::Member;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Changed;
-
 /// Optional parameters of a new member.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]

@@ -23,9 +23,6 @@ use files::{ReadError, unreadable};
 use wire::certificate::{SUBJECT, parse};
 use wire::pem_file::{PemError, load_only};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Doomed;
-
 /// An error from zeroizing an HSM.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]

@@ -46,7 +46,6 @@ use protocol::message::ClusterId;
 use view::View;
 use wire::Limits;
 
-pub use crate::deprecated::tombstones;
 pub(crate) use serve::{admit_peer, serve_peer};
 
 pub(crate) use message::PEER;

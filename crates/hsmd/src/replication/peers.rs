@@ -12,9 +12,6 @@ use super::view::{Digest, View};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 
-#[expect(deprecated, reason = "the earlier name")]
-pub use crate::deprecated::Figures;
-
 /// The state of all other members.
 pub struct PeerTable {
     /// The cached view of this HSM's own keys.

@@ -24,9 +24,6 @@ use crate::storage::store::{self, StoreError};
 use hsm::Unlock;
 use hsm::audit::AuditHead;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Ask, control::ask};
-
 /// A request on the control socket.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum ControlRequest {

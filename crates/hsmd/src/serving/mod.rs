@@ -27,5 +27,3 @@ pub mod socket;
 pub mod throttle;
 pub mod tls;
 pub mod unauthenticated;
-
-pub use crate::deprecated::order;

@@ -12,9 +12,6 @@ use super::shared::Shared;
 use crate::engine::status::Status;
 use crate::replication::peers::ReplicationStats;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Sight, look_at};
-
 /// A handle for sampling one HSM. It holds a weak reference, so it does not keep the HSM from stopping.
 #[derive(Clone)]
 pub struct Probe {

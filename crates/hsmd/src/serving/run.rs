@@ -36,9 +36,6 @@ use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
 use wire::Limits;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Running, Start};
-
 /// A handle to a running HSM.
 #[expect(missing_docs, reason = "the names are self-explanatory")]
 pub struct RunningHsm {

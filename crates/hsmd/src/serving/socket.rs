@@ -28,9 +28,6 @@ use zeroize::Zeroizing;
 use super::file_id::FileId;
 use crate::storage::file_system;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::socket::ask;
-
 /// The file name of the socket.
 const FILE_NAME: &str = "control.sock";
 

@@ -24,9 +24,6 @@ use tokio_util::sync::CancellationToken;
 use super::throttle::Throttle;
 use crate::storage::settings::WithoutLogin;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Strangers;
-
 /// The connections of one HSM that have no login.
 pub struct UnauthenticatedConnections {
     limits: WithoutLogin,

@@ -7,9 +7,6 @@ use std::path::Path;
 
 use rustix::process::{Resource, getrlimit};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::must_take_writes;
-
 /// The number of bytes that [`check_writable`] writes. This is more than a few commits need.
 const PROBE_SIZE: usize = 256 * 1024;
 

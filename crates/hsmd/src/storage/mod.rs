@@ -18,5 +18,3 @@ pub mod settings;
 mod signing_key_cache;
 pub mod store;
 pub mod vault;
-
-pub use crate::deprecated::folder;

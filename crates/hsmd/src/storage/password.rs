@@ -8,9 +8,6 @@ use super::settings::HashCost;
 use hsm::PasswordHash;
 use protocol::Secret;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::BadCost;
-
 /// The length of a new hash, in bytes.
 const HASH_LENGTH: usize = 32;
 

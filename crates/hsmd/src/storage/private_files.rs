@@ -15,9 +15,6 @@ use super::empty_directory::EmptyDirectory;
 use super::file_system::{KEEPS_NO_MODES, explain_unsuitable, is_private};
 use files::{Readers, StagedFile, os_error_text};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{make_folder, new_folder};
-
 /// An error from writing a file or directory.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]

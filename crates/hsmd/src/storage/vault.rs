@@ -24,9 +24,6 @@ use protocol::compare::Fingerprint;
 use protocol::key::{KeyHandle, KeySpec, SignMechanism, SignScheme};
 use protocol::user::UserType;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::CryptoFailed;
-
 /// The ID and secret of a clone family, shared by all HSMs created from one cluster or its backups.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Family {

@@ -15,9 +15,6 @@ use hsm::Totals;
 use hsmd::engine::status::{Counters, Status, WriteState};
 use hsmd::serving::probe::ProbeReport;
 
-#[expect(deprecated, reason = "keeps the earlier paths")]
-pub use crate::deprecated::troubles;
-
 /// The definition of a metric that has one value for each HSM.
 struct Metric {
     name: &'static str,

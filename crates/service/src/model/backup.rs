@@ -8,9 +8,6 @@ use super::names::{BackupId, ClusterId, HsmType, NextToken, Region};
 use super::tag::{Tag, TagList};
 use super::timestamp::Timestamp;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::WhichBackup;
-
 /// The state of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]

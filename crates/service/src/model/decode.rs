@@ -6,8 +6,6 @@ use serde_path_to_error::{Path, Segment};
 
 use crate::error::ApiError;
 
-pub use crate::deprecated::Undecodable;
-
 /// An invalid input, or the error of the operation that received it. `Type` means that a member has the wrong JSON
 /// type. `Value` is every other error, including those of the operation itself.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]

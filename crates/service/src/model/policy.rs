@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use super::names::{CloudHsmArn, ResourcePolicy};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::WhichPolicy;
-
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 #[expect(missing_docs, reason = "named as in the service model")]

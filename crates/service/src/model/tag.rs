@@ -5,9 +5,6 @@ use serde::{Deserialize, Serialize};
 use super::bounds::{List, UpTo};
 use super::names::{NextToken, ResourceId, TagKey, TagValue};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::Nothing;
-
 /// The maximum number of tags that a cluster or a backup may have, and that one request may list.
 pub const MAX_TAGS: usize = 50;
 

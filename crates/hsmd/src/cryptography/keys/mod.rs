@@ -17,8 +17,6 @@ mod plaintext;
 mod rsa;
 mod symmetric;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Fresh, NotAKey, NotGenerated};
 pub use generate::{GenerateError, generate};
 pub(crate) use import::of_class;
 pub use import::{InvalidKeyError, private, public, secret};

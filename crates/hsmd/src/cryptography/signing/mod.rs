@@ -16,9 +16,6 @@ use zeroize::Zeroizing;
 use crate::cryptography::keys::ed25519::signing_key;
 use protocol::key::{KeyType, SignMechanism, SignScheme};
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{NotVerified, signing::Unfit};
-
 /// The error for a key, mechanism and hash length that do not match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key does not fit the mechanism")]

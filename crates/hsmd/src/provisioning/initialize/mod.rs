@@ -24,8 +24,6 @@ use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::TrustError;
 use wire::pem_file::PemError;
 
-#[expect(deprecated, reason = "keeps the earlier path")]
-pub use crate::deprecated::{Given, Signed};
 pub use signed::{PemInput, SignedCertificates, Source};
 
 /// An error from initializing a cluster. Nothing was changed, except perhaps after [`Unwritable`](Self::Unwritable) or

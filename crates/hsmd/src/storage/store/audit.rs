@@ -13,8 +13,6 @@ use super::{Store, StoreError, failed};
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{CountedRecord, Event, KeyRecord};
 
-pub use crate::deprecated::NotPruned;
-
 /// A table with one row, number 0, that holds the head of the pruned prefix.
 const PRUNED: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("pruned");
 

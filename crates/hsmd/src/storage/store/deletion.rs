@@ -57,15 +57,6 @@ mod tests {
     }
 
     #[test]
-    #[expect(deprecated, reason = "programs may still call it")]
-    fn a_store_that_is_declared_temporary_needs_no_name() {
-        let (mut store, directory) = open_store();
-        store.set_temporary();
-        drop(directory);
-        assert!(store.commit(&[&[Event::Started]]).is_ok());
-    }
-
-    #[test]
     fn a_file_that_has_no_links_from_the_start_is_not_watched() {
         assert!(watch(&tempfile::tempfile().unwrap()).unwrap().is_none());
     }

@@ -119,14 +119,6 @@ impl Store {
         self.mode == Mode::Temporary
     }
 
-    /// Makes each commit sync once instead of twice, for a store that is not reopened after a crash.
-    #[deprecated(note = "start the HSM with `RunningHsm::start_temporary`, which never syncs")]
-    pub fn set_temporary(&mut self) {
-        if self.mode == Mode::ReadWrite {
-            self.mode = Mode::Temporary;
-        }
-    }
-
     /// Commits decisions atomically and durably.
     ///
     /// # Errors
