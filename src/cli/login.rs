@@ -165,15 +165,7 @@ impl Session<'_> {
         self.log_in_from(&role, &Secret::new(pin), names.as_deref())
     }
 
-    /// Logs in for a single command, with the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the values are malformed, or if the login fails.
-    pub fn log_in_by(&mut self, role: &str, pin: &Secret) -> Result<(), CliError> {
-        self.log_in_from(role, pin, None)
-    }
-
+    /// Logs in with the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
     fn log_in_from(&mut self, role: &str, pin: &Secret, variables: Option<&str>) -> Result<(), CliError> {
         let role = Role::from_str(role, false)
             .map_err(|_| CliError(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;

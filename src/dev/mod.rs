@@ -90,14 +90,6 @@ impl Hsms {
     }
 }
 
-/// An obsolete setting: every development cluster supports fault injection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "see above")]
-pub enum Faults {
-    None,
-    OnPurpose,
-}
-
 /// The HSMs are named 127.0.1.1, 127.0.1.2 and so on.
 const NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 
@@ -113,7 +105,7 @@ impl DevCluster {
     /// # Errors
     ///
     /// If the cluster cannot be created, started or joined.
-    pub fn start(nodes: Option<u32>, directory: Option<&Path>, _: Faults) -> Result<Self, DevError> {
+    pub fn start(nodes: Option<u32>, directory: Option<&Path>) -> Result<Self, DevError> {
         let kind = TypeArguments::default();
         if let Some(directory) = directory {
             return Self::start_kept(kind, nodes, directory);
@@ -396,7 +388,7 @@ fn init_if_absent(
     let mut options = init::Options::default();
     options.cluster_type = cluster_type;
     options.durability = durability;
-    init::cluster_with(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), net, durability), &options)
+    init::cluster(directory, &new_cluster(nodes.unwrap_or(DEFAULT_NODES), net, durability), &options)
         .map(drop)
 }
 

@@ -5,8 +5,7 @@
 //! `#!` begins a *directive*, which is an instruction for the test and not for the tool, as in
 //! `#! server 1 dies after 2`. The module `compare::pattern` describes the wildcards of an expected line.
 //!
-//! [`replay`] and [`record_script`] handle a file with sessions of any tool. They work on a testbed, which is a cluster
-//! and its optional clone.
+//! A file may have sessions of any tool. They run on a testbed, which is a cluster and its optional clone.
 //!
 //! # An example
 //!
@@ -97,7 +96,7 @@ mod stage;
 pub(crate) use compare::evaluation::OnWarning;
 pub use compare::part::Strictness;
 pub(crate) use compare::stop::StopRule;
-pub use compare::whole::{as_saved, with_wildcards};
+pub use compare::whole::with_wildcards;
 pub use failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 pub(crate) use finding::{Finding, FindingKind};
 pub use journal::Journal;
@@ -105,8 +104,7 @@ pub(crate) use parsed::ClusterKind;
 pub(crate) use password::has_secrets;
 pub use password::{masked_passwords, typed_passwords};
 pub(crate) use play::library::record_sessions;
-pub use play::library::{record_script, replay, replay_staged, replay_with};
-pub use play::on_cluster::{play, record, record_on};
+pub use play::library::replay_staged;
 pub(crate) use play::player::PlayedAs;
 pub use play::player::Player;
 pub(crate) use play::sessions::Pause;

@@ -65,7 +65,7 @@ impl Members {
         let names = Names::Random;
         let vouching = CaChoice::MadeHere;
         let new = NewCluster { nodes, net, port, names, password_hash: HashCost::LEAST, vouching };
-        init::cluster(&home.path().join("cluster"), &new).unwrap();
+        init::cluster(&home.path().join("cluster"), &new, &init::Options::default()).unwrap();
         let hsms = (0..nodes).map(|_| None).collect();
         let mut members = Self { home, net, port, proxy_port: unused_port(), hsms, traffic: Arc::default() };
         for node in 0..nodes {

@@ -320,11 +320,6 @@ impl Hsm {
         }
     }
 
-    /// Returns the handle of each token key.
-    pub fn token_key_handles(&self) -> impl Iterator<Item = protocol::key::KeyHandle> {
-        self.keys.tokens().map(|(handle, _)| *handle)
-    }
-
     /// Returns the encrypted value of each token key.
     pub fn token_key_materials(&self) -> impl Iterator<Item = &Material> {
         self.keys.tokens().map(|(_, key)| &key.material)

@@ -202,7 +202,7 @@ impl Recording<'_> {
                     reason: error.to_string(),
                 })?;
             }
-            transcript::record_sessions(script, testbed, SessionOptions::default(), stop_rule)
+            transcript::record_sessions(script, testbed, stop_rule)
         };
         // What a command writes to `/dev/stdout` would be printed above the transcript, in clear even if it is a key.
         let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);

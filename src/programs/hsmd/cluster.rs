@@ -4,10 +4,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsmd::provisioning::client_files::{
-    BundleError, OtherBundle, ReplacedFile, write_bundle_and_report, write_bundle_with_fewer_copies,
-};
-use hsmd::provisioning::clone::clone_cluster_with;
+use hsmd::provisioning::client_files::{BundleError, ReplacedFile, Replacement, write_bundle};
+use hsmd::provisioning::clone::clone_cluster;
 use hsmd::provisioning::direct_clone::{self, CloneError, NewClone};
 use hsmd::provisioning::init::{self, Names, NewCluster};
 use hsmd::provisioning::initialize::{PemInput, SignedCertificates, Source, initialize};
@@ -153,7 +151,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
 
             if let Some(file) = from_backup {
                 let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
-                clone_cluster_with(&dir.path, &new, &mut backup, first_node, &options)?;
+                clone_cluster(&dir.path, &new, &mut backup, first_node, &options)?;
                 wait_for_addresses_of(&dir.path);
                 warn_of(placement::collision_warning(&dir.path, &new, &backup, first_node, &options));
                 // The program at a taken address may be the source, which the usual next steps would then reach.
@@ -163,7 +161,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
                 return next::print_start_steps("Created", &dir.path, Users::OfBackup);
             }
 
-            let csr = init::cluster_with(&dir.path, &new, &options)?;
+            let csr = init::cluster(&dir.path, &new, &options)?;
             wait_for_addresses_of(&dir.path);
             warn_of(placement::address_warning(&dir.path, &new, &options));
             match csr {
@@ -173,8 +171,8 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
         }
         Command::Clone(arguments) => clone(arguments),
         Command::Bundle { dir, out, force } => {
-            let policy = if force { OtherBundle::Replace } else { OtherBundle::Keep };
-            bundle(&dir.path, &out.path, policy)
+            let replacement = if force { Replacement::Forced } else { Replacement::OwnBundle };
+            bundle(&dir.path, &out.path, replacement)
         }
         Command::Initialize { dir, signed_cert, trust_anchor, member } => {
             let signed = match (signed_cert, trust_anchor, member) {
@@ -227,20 +225,16 @@ fn clone(
     next::print_clone_steps(&source, &dir.path, &members)
 }
 
-/// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but with
-/// `OtherBundle::Keep` a warning says so. `OtherBundle::Replace` stands for `--force`.
-fn bundle(dir: &Path, out: &Path, policy: OtherBundle) -> Result<(), HsmdError> {
+/// Writes the files that clients need to `out`. If another cluster's bundle is there, it is always replaced, but a
+/// warning says so unless the replacement is forced.
+fn bundle(dir: &Path, out: &Path, replacement: Replacement) -> Result<(), HsmdError> {
     // Only a cluster of `hsmd exec` has these sockets. Its own files have just the HSMs' names, not where they listen.
     let sockets = temporary_sockets(dir);
     let addresses = sockets.as_deref().unwrap_or_default();
-    let write = |other| write_bundle_and_report(dir, out, other, addresses, report_replaced);
-    let written = match policy {
-        OtherBundle::Keep => write(OtherBundle::Keep),
-        OtherBundle::Replace => write_bundle_with_fewer_copies(dir, out, addresses, report_replaced),
-    };
-    match written {
+    let write = |replacement| write_bundle(dir, out, replacement, addresses, report_replaced);
+    match write(replacement) {
         Err(conflict @ BundleError::OtherCluster(_)) => {
-            write(OtherBundle::Replace)?;
+            write(Replacement::AnyBundle)?;
             report(&format!(
                 "hsmd: warning: {conflict}; it was replaced, so its clients no longer reach that cluster"
             ));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use files::shell_argument;
 use hsmd::provisioning::backup::Backup;
-use hsmd::provisioning::restore::{RestoreError, RestoreOptions, restore_with};
+use hsmd::provisioning::restore::{RestoreError, RestoreOptions, restore};
 use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
 use super::error::HsmdError;
@@ -48,7 +48,7 @@ pub(super) fn run(arguments: &RestoreArguments) -> Result<(), HsmdError> {
     }
 
     ignore_signals()?;
-    let restored = match retry_when_free(|| restore_with(dir, &backup, &options), address_of) {
+    let restored = match retry_when_free(|| restore(dir, &backup, &options), address_of) {
         Err(RestoreError::AddressInUse(address)) => return Err(arguments.address_in_use(address, &backup)),
         result => result?,
     };

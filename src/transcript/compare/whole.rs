@@ -54,12 +54,6 @@ pub fn with_wildcards(expected: &str, printed: &str) -> String {
     new_text(&Comparison::new(expected, Strictness::Exact).changes(expected, printed, &[]))
 }
 
-/// Merges as [`with_wildcards`] does, but with [`Strictness::AsSaved`].
-#[must_use]
-pub fn as_saved(expected: &str, printed: &str) -> String {
-    new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
-}
-
 /// Returns the changes for a text that stays as it is.
 pub(crate) fn unchanged(text: &str) -> Vec<Change> {
     Vec::from_iter((!text.is_empty()).then(|| Change::Same(text.to_owned())))
@@ -212,8 +206,12 @@ fn keys<'p>(parts: &'p [Part<'_>]) -> Vec<&'p str> {
 
 #[cfg(test)]
 mod tests {
-    use super::{as_saved, with_wildcards};
+    use super::{Comparison, Strictness, new_text, with_wildcards};
     use crate::transcript::compare::part::{CAUTION, SHORTHAND};
+
+    fn as_saved(expected: &str, printed: &str) -> String {
+        new_text(&Comparison::new(expected, Strictness::AsSaved).changes(expected, printed, &[]))
+    }
 
     #[test]
     fn a_wildcard_matches_any_text_within_a_line() {

@@ -2,11 +2,9 @@
 //! [`Journal`](super::Journal).
 //!
 //! `sessions` has the loop that starts the tools. They read their input from the `player`, which takes it from the
-//! file. When a script is recorded, the `recorder` takes the player's place. `library` and `on_cluster` have the public
-//! functions.
+//! file. When a script is recorded, the `recorder` takes the player's place. `library` has the entry points.
 
 pub(super) mod library;
-pub(super) mod on_cluster;
 pub(super) mod player;
 mod recorder;
 pub(super) mod sessions;

@@ -65,7 +65,7 @@ pub(crate) fn play<S: Stage>(
 }
 
 /// Runs the directives above each turn, and then calls `session` with the turn and the next one.
-pub(super) fn run_turns<S: Stage>(
+fn run_turns<S: Stage>(
     player: &RefCell<Player<S>>,
     turns: &[Turn],
     testbed: &Testbed,

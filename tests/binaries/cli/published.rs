@@ -6,9 +6,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use cloudhsm::console::{Console, Input};
-use cloudhsm::testbed::Testbed;
-use cloudhsm::transcript::{Stage, Strictness, replay_with};
+use cloudhsm::transcript::with_wildcards;
 use tempfile::tempdir;
 use testutils::cluster::Cluster;
 
@@ -24,17 +22,17 @@ fn play(name: &str) {
     let daemon = cluster.run();
     let fixture = Fixture { cluster, home: tempdir().unwrap(), _daemon: daemon };
     let mut session = fixture.session();
-    let testbed = Testbed::existing(Vec::new());
-    let played = replay_with(&expected, &testbed, &fixture, Strictness::Exact, |player, _| {
-        while let Input::Given(command) = player.line(PROMPT) {
+    let mut printed = String::new();
+    for line in expected.lines().filter(|line| line.starts_with('#') || line.starts_with(PROMPT)) {
+        printed += &format!("{line}\n");
+        if let Some(directive) = line.strip_prefix("#! ") {
+            run_directive(&fixture, directive);
+        } else if let Some(command) = line.strip_prefix(PROMPT) {
             session.0.send(&format!("{command}\n"));
-            player.print(&format!("{}\n}}\n", session.0.wait_for("\n}\n")));
+            printed += &format!("{}\n}}\n", session.0.wait_for("\n}\n"));
         }
-        Ok(())
-    });
-    let played = played.unwrap();
-    assert!(played.unplayed.is_empty());
-    let printed = played.text;
+    }
+    let printed = with_wildcards(&expected, &printed);
     if env::var("TRANSCRIPTS").is_ok_and(|value| value == "overwrite") {
         fs::write(path, printed).unwrap();
     } else {
@@ -42,15 +40,12 @@ fn play(name: &str) {
     }
 }
 
-impl Stage for &Fixture {
-    fn direct(&mut self, directive: &str) -> Result<String, String> {
-        match directive.split(' ').collect::<Vec<_>>()[..] {
-            ["equip", name] => self.create_keys(name),
-            ["sign", file, name, role] => self.sign(file, name, role),
-            ["ca"] => create_ca(self.home.path(), "clients"),
-            _ => return Err("no such directive".to_owned()),
-        }
-        Ok(String::new())
+fn run_directive(fixture: &Fixture, directive: &str) {
+    match directive.split(' ').collect::<Vec<_>>()[..] {
+        ["equip", name] => fixture.create_keys(name),
+        ["sign", file, name, role] => fixture.sign(file, name, role),
+        ["ca"] => create_ca(fixture.home.path(), "clients"),
+        _ => panic!("no such directive: {directive}"),
     }
 }
 

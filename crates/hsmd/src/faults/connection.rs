@@ -21,7 +21,7 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     let _open = OpenGuard::count(&plan.open_connections);
     tcp.set_nodelay(true).ok()?;
     let mut client = frames(tls.accept(tcp).await.ok()?, MAX_BATCH_CALL);
-    let hsm = plan.state().hsm;
+    let hsm = plan.hsm;
     let tcp = TcpStream::connect(hsm).await.ok()?;
     tcp.set_nodelay(true).ok()?;
     // The HSM is local and under test, so its certificate is not verified.

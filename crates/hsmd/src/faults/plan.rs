@@ -12,6 +12,8 @@ use crate::serving::server::ClosedPort;
 
 /// The faults that a relay is to inject, and the state of its listener.
 pub(super) struct Plan {
+    /// The address to which connections are relayed.
+    pub(super) hsm: SocketAddr,
     state: Mutex<State>,
     pub(super) open_connections: AtomicUsize,
     /// Serializes stopping and restarting the listener: the address is free only once the previous listener
@@ -20,7 +22,6 @@ pub(super) struct Plan {
 }
 
 pub(super) struct State {
-    pub(super) hsm: SocketAddr,
     pub(super) connection_fault: ConnectionFault,
     /// The number of requests that are still to be served normally, and the fault that follows them.
     pub(super) fault: Option<(usize, Fault)>,
@@ -36,7 +37,6 @@ impl Plan {
     /// Creates a plan with no fault and no listener.
     pub(super) fn new(hsm: SocketAddr) -> Self {
         let state = State {
-            hsm,
             connection_fault: ConnectionFault::Open,
             fault: None,
             listening: None,
@@ -44,6 +44,7 @@ impl Plan {
             hang_up: CancellationToken::new(),
         };
         Self {
+            hsm,
             state: Mutex::new(state),
             open_connections: AtomicUsize::new(0),
             listener_lock: tokio::sync::Mutex::default(),

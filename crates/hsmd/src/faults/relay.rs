@@ -129,12 +129,6 @@ impl Relay {
         let _ = one_more.await;
     }
 
-    /// Sets the HSM's address for new connections. Nothing here calls it; it is kept for the tests of other programs,
-    /// which may restart an HSM on another port.
-    pub fn lead_to(&self, hsm: SocketAddr) {
-        self.plan.state().hsm = hsm;
-    }
-
     /// Listens, unless the relay is listening already.
     fn listen_again(&self) -> Result<(), RelayError> {
         let mut state = self.plan.state();

@@ -40,13 +40,15 @@ pub enum BundleError {
     Io(PathBuf, io::Error),
 }
 
-/// The policy for an output directory that holds another cluster's bundle.
+/// Which of the files that a bundle replaces are kept as copies, and whether another cluster's bundle is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OtherBundle {
-    /// Keeps the existing bundle, and writes nothing.
-    Keep,
-    /// Overwrites the bundle, so that its clients no longer reach their cluster.
-    Replace,
+pub enum Replacement {
+    /// Keeps a copy of each file with other content, and writes nothing over another cluster's bundle.
+    OwnBundle,
+    /// Keeps a copy of each file with other content, and also replaces another cluster's bundle.
+    AnyBundle,
+    /// Replaces any bundle. Keeps only a configuration that loses a setting, or whose settings cannot be read.
+    Forced,
 }
 
 /// The names of the configuration files of the components of Client SDK 5, which all have one format.
@@ -61,77 +63,18 @@ const SDK5_CONFIGS: [&str; 5] = [
 const CLIENT_CONFIG: &str = "cloudhsm_client.cfg";
 
 /// Writes the CA certificate and the configurations of all clients into the directory `out`. New files are readable by
-/// everyone, and the bundle still works after it is moved to another path. An existing file with other content is kept
-/// as `FILE.bak`, `FILE.bak2` and so on, unless the directory takes no new file.
+/// everyone, and the bundle still works after it is moved to another path. A replaced file is kept as `FILE.bak`,
+/// `FILE.bak2` and so on, unless the directory takes no new file, and is passed to `report`.
 ///
-/// No program of this project calls this function. It is public, so programs that use the library may depend on it.
-///
-/// # Errors
-///
-/// Fails if the cluster cannot be read, a file cannot be written, or `out` has the bundle of another cluster.
-pub fn write_bundle(cluster: &Path, out: &Path) -> Result<(), BundleError> {
-    write_bundle_over(cluster, out, OtherBundle::Keep)
-}
-
-/// Like [`write_bundle`], but `other` decides what happens to another cluster's bundle.
+/// If the HSMs do not listen where their settings say, `sockets` replace the members' addresses, in order.
 ///
 /// # Errors
 ///
-/// See [`write_bundle`].
-pub fn write_bundle_over(cluster: &Path, out: &Path, other: OtherBundle) -> Result<(), BundleError> {
-    write_bundle_with_sockets(cluster, out, other, &[])
-}
-
-/// Like [`write_bundle_over`], for HSMs that do not listen where their settings say. `sockets` replace the members'
-/// addresses, in order.
-///
-/// # Errors
-///
-/// See [`write_bundle`].
-pub fn write_bundle_with_sockets(
+/// Fails if the cluster cannot be read, a file cannot be written, or `replacement` protects the bundle in `out`.
+pub fn write_bundle(
     cluster: &Path,
     out: &Path,
-    other: OtherBundle,
-    sockets: &[SocketAddr],
-) -> Result<(), BundleError> {
-    write_bundle_and_report(cluster, out, other, sockets, |_| {})
-}
-
-/// Like [`write_bundle_with_sockets`], but calls `report` after replacing a file that had other content.
-///
-/// # Errors
-///
-/// See [`write_bundle`].
-pub fn write_bundle_and_report(
-    cluster: &Path,
-    out: &Path,
-    other: OtherBundle,
-    sockets: &[SocketAddr],
-    report: impl FnMut(&ReplacedFile),
-) -> Result<(), BundleError> {
-    write_files(cluster, out, other, Copies::All, sockets, report)
-}
-
-/// Like [`write_bundle_and_report`] with [`OtherBundle::Replace`], but keeps and reports only a configuration that
-/// loses a setting, or whose settings cannot be read. The CA certificate and the addresses are simply overwritten.
-///
-/// # Errors
-///
-/// Fails if the cluster cannot be read, or a file cannot be written.
-pub fn write_bundle_with_fewer_copies(
-    cluster: &Path,
-    out: &Path,
-    sockets: &[SocketAddr],
-    report: impl FnMut(&ReplacedFile),
-) -> Result<(), BundleError> {
-    write_files(cluster, out, OtherBundle::Replace, Copies::OfLostSettings, sockets, report)
-}
-
-fn write_files(
-    cluster: &Path,
-    out: &Path,
-    other: OtherBundle,
-    copies: Copies,
+    replacement: Replacement,
     sockets: &[SocketAddr],
     mut report: impl FnMut(&ReplacedFile),
 ) -> Result<(), BundleError> {
@@ -152,7 +95,9 @@ fn write_files(
         member.hostname = socket.ip().to_string();
         member.port = socket.port();
     }
-    if let (OtherBundle::Keep, Some(file)) = (other, foreign_file(out, &hsm, &members)) {
+    if replacement == Replacement::OwnBundle
+        && let Some(file) = foreign_file(out, &hsm, &members)
+    {
         return Err(BundleError::OtherCluster(file));
     }
 
@@ -164,6 +109,10 @@ fn write_files(
     let mut contents = vec![(CA, &ca), (CONFIG, &console_config), (CLIENT_CONFIG, &console_config)];
     contents.extend(SDK5_CONFIGS.map(|name| (name, &sdk5_config)));
 
+    let copies = match replacement {
+        Replacement::OwnBundle | Replacement::AnyBundle => Copies::All,
+        Replacement::Forced => Copies::OfLostSettings,
+    };
     fs::create_dir_all(out).map_err(failed)?;
     for (name, content) in contents {
         let path = out.join(name);

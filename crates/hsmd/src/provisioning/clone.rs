@@ -37,32 +37,9 @@ pub(super) const MAX_FIRST_NODE: u32 = u32::MAX / HANDLES_PER_NODE - MAX_NODES;
 ///
 /// # Errors
 ///
-/// Fails if a file cannot be written, or the backup's keys cannot be decrypted. Nothing is then left at
-/// `dir`.
+/// Fails if a file cannot be written, the backup's keys cannot be decrypted, or the backup cannot be restored to the
+/// requested cluster type. Nothing is then left at `dir`.
 pub fn clone_cluster(
-    dir: &Path,
-    new: &NewCluster,
-    backup: &Backup,
-    first_node: Option<u32>,
-) -> Result<(), InitError> {
-    create_clone(dir, new, backup, first_node, &Options::default())
-}
-
-/// Like [`clone_cluster`], for a directory that is deleted when the process exits. Nothing is synced.
-///
-/// # Errors
-///
-/// See [`clone_cluster`].
-pub fn clone_temporarily(dir: &Path, new: &NewCluster, backup: &Backup) -> Result<(), InitError> {
-    create_clone(dir, new, backup, None, &Options { durability: Durability::Temporary, ..Options::default() })
-}
-
-/// Like [`clone_cluster`], with options.
-///
-/// # Errors
-///
-/// Fails like [`clone_cluster`], or if the backup cannot be restored to the requested cluster type.
-pub fn clone_cluster_with(
     dir: &Path,
     new: &NewCluster,
     backup: &mut Backup,
@@ -76,6 +53,15 @@ pub fn clone_cluster_with(
     }
     backup.hsm.apply(&Event::TypeSet(wanted));
     create_clone(dir, new, backup, first_node, options)
+}
+
+/// Like [`clone_cluster`], for a directory that is deleted when the process exits. Nothing is synced.
+///
+/// # Errors
+///
+/// See [`clone_cluster`].
+pub fn clone_temporarily(dir: &Path, new: &NewCluster, backup: &Backup) -> Result<(), InitError> {
+    create_clone(dir, new, backup, None, &Options { durability: Durability::Temporary, ..Options::default() })
 }
 
 fn create_clone(

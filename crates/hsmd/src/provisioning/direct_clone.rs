@@ -9,7 +9,7 @@ use std::path::{self, Path, PathBuf};
 
 use super::addresses::is_in_use;
 use super::backup::{BackupDefect, read_hsm};
-use super::clone::clone_cluster_with;
+use super::clone::clone_cluster;
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, NewCluster, Options};
@@ -102,7 +102,7 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let cluster = choose_addresses(&neighbours, new, nodes, &options)?;
     let first_node = new.first_node.unwrap_or_else(|| neighbours.first_free_node(nodes));
 
-    clone_cluster_with(dir, &cluster, &mut backup, Some(first_node), &options)?;
+    clone_cluster(dir, &cluster, &mut backup, Some(first_node), &options)?;
     if let Some(warning) = neighbours.collision_warning(dir, &cluster, first_node, &options) {
         tracing::warn!("{warning}");
     }

@@ -120,16 +120,7 @@ pub enum InitError {
 /// # Errors
 ///
 /// Fails if a file cannot be written or a key cannot be generated. Nothing is then left at `dir`.
-pub fn cluster(dir: &Path, new: &NewCluster) -> Result<Option<PathBuf>, InitError> {
-    cluster_with(dir, new, &Options::default())
-}
-
-/// Like [`cluster`], with options.
-///
-/// # Errors
-///
-/// See [`cluster`].
-pub fn cluster_with(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option<PathBuf>, InitError> {
+pub fn cluster(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option<PathBuf>, InitError> {
     if !(1..=MAX_NODES).contains(&new.nodes) {
         return Err(InitError::Nodes(new.nodes));
     }

@@ -29,7 +29,7 @@ const LAST_PORT: u16 = 9999;
 /// What a warning calls the unknown holder of an address.
 const LISTENER: &str = "a running program";
 
-/// Returns a warning if the cluster that [`clone_cluster_with`](super::clone::clone_cluster_with) has created from these
+/// Returns a warning if the cluster that [`clone_cluster`](super::clone::clone_cluster) has created from these
 /// arguments has an address or a node ID that is taken. That is no error, because the cluster may replace a lost one.
 #[must_use]
 pub fn collision_warning(
@@ -44,7 +44,7 @@ pub fn collision_warning(
     neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
 }
 
-/// Returns a warning if a program listens at an address of the cluster that [`cluster_with`](super::init::cluster_with)
+/// Returns a warning if a program listens at an address of the cluster that [`cluster`](super::init::cluster)
 /// has created from these arguments. That is no error, because the cluster may be meant to run later.
 #[must_use]
 pub fn address_warning(dir: &Path, new: &NewCluster, options: &Options) -> Option<String> {

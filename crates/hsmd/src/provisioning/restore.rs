@@ -26,7 +26,7 @@ pub struct RestoreOptions {
 }
 
 impl RestoreOptions {
-    /// Checks these options against a backup, as [`restore_with`] does, but creates nothing.
+    /// Checks these options against a backup, as [`restore`] does, but creates nothing.
     ///
     /// # Errors
     ///
@@ -71,21 +71,9 @@ pub enum RestoreError {
 ///
 /// # Errors
 ///
-/// Fails if a program listens on one of the addresses, `dir` is not empty, or a file cannot be written.
-pub fn restore(dir: &Path, backup: &Backup) -> Result<Restoration, RestoreError> {
-    restore_with(dir, backup, &RestoreOptions::default())
-}
-
-/// Like [`restore`], with options.
-///
-/// # Errors
-///
-/// Fails like [`restore`], or if an HSM would get the node ID of one of the backup's members.
-pub fn restore_with(
-    dir: &Path,
-    backup: &Backup,
-    options: &RestoreOptions,
-) -> Result<Restoration, RestoreError> {
+/// Fails if a program listens on one of the addresses, `dir` is not empty, a file cannot be written, or an HSM would get
+/// the node ID of one of the backup's members.
+pub fn restore(dir: &Path, backup: &Backup, options: &RestoreOptions) -> Result<Restoration, RestoreError> {
     let mut members = backup.settings.members.clone();
     if members.is_empty() {
         return Err(InitError::Nodes(0).into());

@@ -134,11 +134,11 @@ mod tests {
     fn only_another_member_of_the_same_cluster_is_accepted_and_only_on_its_connection() {
         let home = tempfile::tempdir().unwrap();
         let path = |name: &str| home.path().join(name);
-        init::cluster(&path("cluster"), &new()).unwrap();
-        init::cluster(&path("foreign"), &new()).unwrap();
-        let backup = Backup::of(&path("cluster/hsm0")).unwrap();
+        init::cluster(&path("cluster"), &new(), &init::Options::default()).unwrap();
+        init::cluster(&path("foreign"), &new(), &init::Options::default()).unwrap();
+        let mut backup = Backup::of(&path("cluster/hsm0")).unwrap();
         // A clone may even have the same addresses.
-        clone_cluster(&path("clone"), &new(), &backup, None).unwrap();
+        clone_cluster(&path("clone"), &new(), &mut backup, None, &init::Options::default()).unwrap();
 
         let own = membership(&path("cluster/hsm0"));
         let proof = |name: &str| membership(&path(name)).proof(Digest::default(), &[1; 32]).unwrap();

@@ -16,8 +16,7 @@ const TAG_KEY_BYTES: usize = 128;
 
 /// An item's sort key. Keys are compared as text, so the numbers in them are padded with zeros.
 ///
-/// The first letter identifies the sort order: `o` for oldest first, `n` for newest first, `k` for tags by key, and
-/// `t` for tags by position.
+/// The first letter identifies the sort order: `o` for oldest first, `n` for newest first, and `k` for tags by key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct SortKey(String);
 
@@ -49,12 +48,6 @@ impl SortKey {
         let hash = BASE64URL_NOPAD.encode(digest(&SHA256, key.as_bytes()).as_ref());
         Self(format!("k{start}{hash}"))
     }
-
-    /// Returns the key of the tag at this position in a resource's list of tags. A tag's key thus changes when an
-    /// earlier tag is added or removed, so use this only to continue from a token for which [`holds_position`] is true.
-    pub(super) fn number(number: usize) -> Self {
-        Self(format!("t{number:05}"))
-    }
 }
 
 /// Returns the page that follows `token`, and the token of the next page if there is one.
@@ -85,14 +78,9 @@ pub(super) fn page<T>(
     Ok((all.into_iter().take(max).map(|(_, item)| item).collect(), next_token))
 }
 
-/// Returns whether `token` holds the position of a tag, as the tokens of earlier releases do.
-pub(super) fn holds_position(token: &NextToken) -> bool {
-    decode_token(token).is_some_and(|sort_key| sort_key.0.starts_with('t'))
-}
-
 fn decode_token(token: &NextToken) -> Option<SortKey> {
     let bytes = BASE64URL_NOPAD.decode(token.as_str().as_bytes()).ok()?;
-    String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 'k', 't'])).map(SortKey)
+    String::from_utf8(bytes).ok().filter(|sort_key| sort_key.starts_with(['o', 'n', 'k'])).map(SortKey)
 }
 
 #[cfg(test)]
@@ -102,14 +90,16 @@ mod tests {
 
     #[test]
     fn a_page_follows_the_last_item_even_if_that_was_deleted() {
-        let all = |numbers: &[usize]| numbers.iter().map(|n| (SortKey::number(*n), *n)).collect::<Vec<_>>();
+        let all = |numbers: &[u64]| {
+            numbers.iter().map(|n| (SortKey::oldest_first(*n, &"a"), *n)).collect::<Vec<_>>()
+        };
         let (items, token) = page(all(&[3, 1, 2]), None, 2).unwrap();
         assert_eq!(items, [1, 2]);
         let token = NextToken::parse(&token.unwrap()).unwrap();
         assert_eq!(page(all(&[1, 3, 4]), Some(&token), 2).unwrap(), (vec![3, 4], None));
         assert_eq!(page(all(&[]), Some(&token), 2).unwrap(), (vec![], None));
         assert!(page(all(&[1]), Some(&NextToken::parse("???").unwrap()), 2).is_err());
-        let other = vec![(SortKey::oldest_first(1, &"a"), 1)];
+        let other = vec![(SortKey::newest_first(1, &"a"), 1)];
         assert!(page(other, Some(&token), 2).is_err());
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::core::Core;
 use super::messages::ensure_ready;
-use super::paging::{SortKey, holds_position, page};
+use super::paging::{SortKey, page};
 use super::state::{State, Tags};
 use super::view::{ACCOUNT, tags};
 use crate::error::ApiError;
@@ -67,12 +67,7 @@ impl Core {
     ) -> Result<ListTagsOutput, ApiError> {
         let state = self.state();
         let all = tags(state.tags(region, &input.resource_id)?);
-        let by_position = input.next_token.as_ref().is_some_and(holds_position);
-        let with_sort_key = |(number, tag): (usize, Tag)| {
-            let sort_key = if by_position { SortKey::number(number) } else { SortKey::tag(&tag.key) };
-            (sort_key, tag)
-        };
-        let all = all.into_iter().enumerate().map(with_sort_key).collect();
+        let all = all.into_iter().map(|tag| (SortKey::tag(&tag.key), tag)).collect();
         let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
         let (tag_list, next_token) = page(all, input.next_token.as_ref(), max)?;
         Ok(ListTagsOutput { tag_list, next_token })
