@@ -8,11 +8,11 @@ use cloudhsm::transcript::markdown::code_blocks;
 
 use super::console;
 
-/// The page that may have `python` blocks, followed by its paths in the archives of tests/earlier.
-const PYTHON_PAGES: [&str; 3] = ["docs/clients/testing.md", "docs/testing.md", "docs/pytest.md"];
+/// The page that may have `python` blocks.
+const PYTHON_PAGE: &str = "docs/clients/testing.md";
 
-/// The page that may have `bash` blocks, followed by its path in the archives of tests/earlier.
-const BASH_PAGES: [&str; 2] = ["docs/aws-scripts.md", "docs/scripts.md"];
+/// The page that may have `bash` blocks.
+const BASH_PAGE: &str = "docs/aws-scripts.md";
 
 /// A Markdown file.
 #[derive(Clone)]
@@ -61,9 +61,9 @@ impl Page {
                 (_, ("save", path)) => blocks.push(Block::with_input(&format!("cat > {path}"), &content)),
                 (_, ("file", path)) => blocks.push(Block::with_input(&format!("diff - {path}"), &content)),
                 // tests/applications/pytest.rs runs the Python.
-                ("python", _) if PYTHON_PAGES.contains(&page.path.as_str()) => {}
+                ("python", _) if page.path == PYTHON_PAGE => {}
                 // These would overwrite /opt/cloudhsm. tests/binaries/distribution/workflow.rs runs them in isolation.
-                ("bash", _) if BASH_PAGES.contains(&page.path.as_str()) => {}
+                ("bash", _) if page.path == BASH_PAGE => {}
                 ("rust" | "diagram", _) => {}
                 ("console", (session, _)) => blocks.push(console::block(session, &content)),
                 _ => panic!("{}: a block of {info:?} that nothing checks:\n{content}", page.path),

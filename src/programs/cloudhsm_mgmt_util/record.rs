@@ -19,7 +19,7 @@ use crate::console;
 use crate::programs::error::ProgramError;
 use crate::sanitize::shown_path;
 use crate::shell::{Tool, code};
-use crate::testbed::{Directive, SessionOptions, Testbed};
+use crate::testbed::{Directive, Testbed};
 use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText, StopRule};
 
 /// Run a script of commands and print its session as a transcript, which check can replay

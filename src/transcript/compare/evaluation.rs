@@ -14,7 +14,7 @@ use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
 use super::reason::{reason, remedy, shell_explanation, shows_cause};
 use super::tolerance::random::Unrepeatable;
-use super::tolerance::{advice, handles, hints, key_lengths};
+use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
 use crate::outcome::Outcome;
 use crate::transcript::password::login_name;
@@ -42,8 +42,6 @@ pub(crate) struct Evaluation {
     pub(crate) comparison: Comparison,
     /// The names and addresses of the HSMs, for which a page may show others.
     pub(crate) hsms: Vec<String>,
-    /// The number of those HSMs.
-    pub(crate) server_count: usize,
     pub(crate) is_on_test_cluster: bool,
     /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
     /// script, and expects nothing.
@@ -91,7 +89,6 @@ impl Evaluation {
             form,
             comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
-            server_count: 0,
             expects_output: after_banner.any(|parsed| parsed.kind == LineKind::Output),
             compared: Vec::new(),
             last_matches: HashMap::new(),
@@ -220,10 +217,12 @@ impl Evaluation {
             let hsms = if self.form.shows_excerpts() { self.hsms.as_slice() } else { &[] };
             // A copied session may have the hints that a terminal shows. They are blanked for the comparison, and put
             // back afterwards.
-            let without_hints = hints::blanked(expected, printed, given_hints, hsms, self.server_count);
-            let changes = if !self.form.shows_excerpts() {
+            let without_hints = hints::blanked(expected, printed, given_hints, hsms);
+            let changes = if command.is_some_and(|command| self.omits_help(command, output)) {
+                unchanged(&without_hints)
+            } else if !self.form.shows_excerpts() {
                 self.comparison.changes(&without_hints, printed, unstable)
-            } else if command.is_some_and(|command| self.omits_output(command, output, omissions)) {
+            } else if command.is_some_and(|command| omits_output(command, output, omissions)) {
                 unchanged(&without_hints)
             } else {
                 self.compare_excerpt(log, command, output, &without_hints, omissions)
@@ -233,26 +232,29 @@ impl Evaluation {
         compared
     }
 
-    /// Returns whether this piece of a page's output is not compared at all. That holds for the text of a help command,
-    /// and where the page shows no output. But a command at a prompt that has failed may not omit its output, if the
-    /// page then would not show the failure.
-    fn omits_output(&mut self, command: &Command, output: &Output, omissions: Omissions) -> bool {
-        let has_printed_help = command.result.outcome.is_success() && command.is_help();
-        if !has_printed_help {
-            let must_show_failure = omissions == Omissions::None && command.source == Source::Prompted;
-            return shows_nothing(&output.expected) && !must_show_failure;
+    /// Returns whether this piece of output is help, which is not compared because each release and each of AWS's tools
+    /// words it differently.
+    fn omits_help(&mut self, command: &Command, output: &Output) -> bool {
+        // A transcript that lacks the help differs, so that an update adds it.
+        if !command.result.outcome.is_success() || !command.is_help() || shows_nothing(&output.expected) {
+            return false;
         }
-        // AWS's tools word their help differently, so help is not compared. But a command without its prompt among
-        // those lines must still be reported.
-        for (number, line) in (output.number..).zip(output.expected.lines()) {
+
+        // A command without its prompt among those lines must still be reported.
+        let printed = words(&output.printed);
+        let is_lost_step = |line: &str| {
             let has_arguments = line.split_whitespace().count() > 1;
-            if has_arguments
-                && is_promptless(line, output, Guess::Narrow)
-                && !words(&output.printed).contains(&words(line))
-            {
-                self.findings.push(FindingKind::LostStep(Gap::LOST_STEP).at(number));
-                self.first_doubt.get_or_insert(number);
-            }
+            has_arguments && is_promptless(line, output, Guess::Narrow) && !printed.contains(&words(line))
+        };
+        let mut lost_steps =
+            (output.number..).zip(output.expected.lines()).filter(|(_, line)| is_lost_step(line));
+        if !self.form.shows_excerpts() {
+            // In a transcript, such a line is a difference, which an update refuses to remove.
+            return lost_steps.next().is_none();
+        }
+        for (number, _) in lost_steps {
+            self.findings.push(FindingKind::LostStep(Gap::LOST_STEP).at(number));
+            self.first_doubt.get_or_insert(number);
         }
         true
     }
@@ -272,19 +274,15 @@ impl Evaluation {
 
         let printed = match command.and_then(Command::name) {
             Some("findKey" | "findAllKeys") => handles::in_shown_order(expected, &output.printed),
-            Some("shareKey") => {
-                advice::with_typed_ids(expected, &output.printed, command.map_or("", Command::line))
-            }
             Some(_) | None => key_lengths::as_shown(expected, &output.printed),
         };
-        let printed = &advice::with_shown_logins(expected, printed);
 
         let unrepeatable =
             command.map(|it| Unrepeatable::of(it, &log.origins, self.is_on_test_cluster)).unwrap_or_default();
         let excerpt = Excerpt { expected, hsms: &self.hsms, omissions, unrepeatable: &unrepeatable };
         let unstable = command.map(|it| it.result.unstable.as_slice()).unwrap_or_default();
         let Compared { changes, findings, last_match } =
-            excerpt.compare(printed, unstable, &mut self.comparison);
+            excerpt.compare(&printed, unstable, &mut self.comparison);
         if let Some(index) = last_match {
             self.last_matches.insert(output.number, index);
         }
@@ -400,6 +398,13 @@ fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
         last.is_some_and(|it| !shows_nothing(&it.expected) && !it.expected.lines().any(is_ellipsis));
     command.source == Source::Hidden
         || !(states_failure || (shows_last_in_full && command.missing_answer.is_none()))
+}
+
+/// Returns whether a page shows none of this output, and need not. A command at a prompt that has failed may not omit its
+/// output, if the page then would not show the failure.
+fn omits_output(command: &Command, output: &Output, omissions: Omissions) -> bool {
+    let must_show_failure = omissions == Omissions::None && command.source == Source::Prompted;
+    shows_nothing(&output.expected) && !must_show_failure
 }
 
 /// Returns whether a page omits this output as a whole.

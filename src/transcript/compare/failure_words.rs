@@ -15,14 +15,17 @@ const FAILURE_MARKERS: [&str; 9] = [
     "Unknown command",
 ];
 
+/// The words by which a command reports that servers differ, which is a failure without any of [`FAILURE_MARKERS`].
+const DIFFERENCE_MARKER: &str = " differ";
+
 const SUCCESS_MARKERS: [&str; 3] = [" success", "SUCCESS", "\"error_code\": 0"];
 
 /// Takes the output of a command that has failed now, and returns whether the command did better when the file was
-/// saved. That is so if the `expected` text shows no failure, fewer failures, or more successes than the `printed`
+/// saved. That is so if the `expected` text shows neither a failure nor a difference, or shows fewer failures, or more successes than the `printed`
 /// text.
 pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
     let failures = count(expected, &FAILURE_MARKERS);
-    failures == 0
+    (failures == 0 && count(expected, &[DIFFERENCE_MARKER]) == 0)
         || count(printed, &FAILURE_MARKERS) > failures
         || count(printed, &SUCCESS_MARKERS) < count(expected, &SUCCESS_MARKERS)
 }
@@ -31,7 +34,8 @@ pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
 /// command line `typed`, such as the user name `ERROR_bot`. Those words do not count.
 pub(crate) fn shows_failure(text: &str, typed: &str) -> bool {
     let has_marker = |text: &str| {
-        count(text, &FAILURE_MARKERS) + count(text, &[" differ", "may have been done", "Invalid "]) > 0
+        count(text, &FAILURE_MARKERS) + count(text, &[DIFFERENCE_MARKER, "may have been done", "Invalid "])
+            > 0
     };
     let is_separator = |it: char| it.is_whitespace() || "\"'(),=".contains(it);
     // Some markers begin or end with a blank, so each word is tested between two other words.

@@ -179,7 +179,6 @@ impl<'s, S: Stage> Sessions<'s, S> {
 
         // List the HSMs again, because a directive may have added a clone of the cluster since the last session.
         let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
-        self.player.borrow_mut().evaluation.server_count = dials.len();
         self.player.borrow_mut().evaluation.hsms =
             dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
 

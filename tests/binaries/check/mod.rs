@@ -4,7 +4,6 @@ mod alignment;
 mod conflicts;
 mod containers;
 mod deletions;
-mod earlier_wording;
 mod fail_fast;
 mod failed_start;
 mod first_run;
@@ -298,16 +297,6 @@ fn transcripts_of_earlier_releases_pass_while_their_outcome_holds() {
             check(&["--dev", "2", altered.path()]).with_code(1);
         }
     }
-}
-
-#[test]
-fn help_passes_in_an_earlier_wording_and_in_no_other() {
-    let path = "tests/earlier/cc0d525-help.transcript";
-    assert_eq!(check(&["--dev", "1", path]).with_code(0).stdout, "1 transcript passed\n");
-    let saved = fs::read_to_string(path).unwrap();
-    let altered = saved.replace("user id 0 means all users", "user id 1 means all users");
-    assert_ne!(altered, saved);
-    check(&["--dev", "1", Kept::new(&altered).path()]).with_code(1);
 }
 
 const ACTIVATION: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin officer1\ny\n";

@@ -176,15 +176,6 @@ fn the_note_names_an_hsm_that_the_configuration_lacks() {
 }
 
 #[test]
-fn screens_of_earlier_releases_still_pass() {
-    for screen in
-        ["1677a0b2-hints", "1677a0b2-unshare", "1642bc62-unshare", "1642bc62-33-servers", "2ffb24a8-unshare"]
-    {
-        run(&mut console(&["check", &format!("tests/earlier/{screen}.transcript")]), "").with_code(0);
-    }
-}
-
-#[test]
 fn the_advice_after_a_refused_unshare_keeps_a_share_that_has_not_replicated() {
     let mut family = Family::start();
     family.play("createUser CU carol crypto123\ncreateUser CU dave crypto123").with_code(0);

@@ -261,28 +261,6 @@ fn a_filter_without_a_value_changes_no_key() {
     assert!(output.rsplit_once("key list").unwrap().1.contains("\"label\": \"only\""), "{output}");
 }
 
-#[test]
-fn sessions_with_the_hints_of_release_1_3_pass() {
-    let saved = fs::read_to_string("tests/earlier/f065bcb2-hints.transcript").unwrap();
-    let home = tempfile::tempdir().unwrap();
-    let check = |text: &str| {
-        fs::write(home.path().join("copied"), text).unwrap();
-        run(&mut console(&["check", utf8(&home.path().join("copied"))]), "")
-    };
-    check(&saved).with_code(0);
-    // A CO read the same line as a CU.
-    let officer = saved.replace("exit\naws-cloudhsm>loginHSM CU bob password1\nloginHSM success on server 0(127.0.1.1)\nloginHSM success on server 1(127.0.1.2)\n", "exit\n");
-    assert_ne!(officer, saved);
-    check(&officer).with_code(0);
-    let failure = "findAllKeys failed on server 0(127.0.1.1)\n";
-    check(&saved.replace("Nobody is logged in", &format!("{failure}Nobody is logged in"))).with_code(1);
-}
-
-#[test]
-fn a_session_with_the_hints_of_release_1_4_passes() {
-    run(&mut console(&["check", "tests/earlier/5da890ca-hints.transcript"]), "").with_code(0);
-}
-
 /// `console::exit` recognizes that error by its sentence.
 #[test]
 fn a_failed_write_is_reported_once() {

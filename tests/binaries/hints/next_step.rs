@@ -127,23 +127,6 @@ fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
 }
 
 #[test]
-fn a_session_with_a_retired_hint_passes() {
-    let saved = fs::read_to_string("tests/earlier/b0d915c3-hints.transcript").unwrap();
-    let home = tempfile::tempdir().unwrap();
-    let check = |text: &str| {
-        let path = home.path().join("copied.transcript");
-        fs::write(&path, text).unwrap();
-        run(&mut console(&["check", utf8(&path)]), "")
-    };
-    check(&saved).with_code(0);
-    let (before, _) = saved.rsplit_once("aws-cloudhsm>compareHSM 1").unwrap();
-    let hint = &before[before.find("There is more on").unwrap()..];
-    check(&saved.replace(hint, &hint.repeat(2))).with_code(1);
-    check(&saved.replace("a removal", "a copy")).with_code(1);
-    check(&saved.replace(hint, &format!("{hint}compareHSM failed on server 1\n"))).with_code(1);
-}
-
-#[test]
 fn a_script_is_not_greeted_with_a_login_that_its_setup_ends() {
     let script = "#! setup createUser CU alice password1\nlistUsers";
     for options in [&[][..], &["-f", "-"], &["-c", script]] {

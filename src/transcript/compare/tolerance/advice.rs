@@ -3,7 +3,6 @@
 //! If a server has missed a change, the console prints `To repair server 1, enter these lines, one at a time:`,
 //! followed by commands. Releases may reword that advice, so only its presence is compared.
 
-use crate::shell::Tool;
 use crate::transcript::line::LineKind;
 
 /// Returns the printed text, with the expected wording in place of each piece of advice that both texts have. Pieces
@@ -11,53 +10,6 @@ use crate::transcript::line::LineKind;
 pub(crate) fn reworded(expected: &str, printed: &str) -> String {
     let mut old = pieces(expected).filter(|piece| subject(piece).is_some()).peekable();
     pieces(printed).map(|new| old.next_if(|old| subject(old) == subject(new)).unwrap_or(new)).collect()
-}
-
-/// Returns the output of `shareKey`, with the `typed` arguments in the repair command if a Markdown page shows that
-/// form.
-///
-/// The repair command gives users by name, even if the operator has typed their IDs, but a page may show it with the
-/// IDs. [`reworded`] is not enough, because the page may show that command without the rest of the advice.
-pub(crate) fn with_typed_ids(expected: &str, printed: &str, typed: &str) -> String {
-    let arguments: Vec<&str> = typed.split_whitespace().skip(1).collect();
-    let by_id = format!("shareKey {}\n", arguments.join(" "));
-    if !expected.lines().any(|line| line.trim() == by_id.trim()) {
-        return printed.to_owned();
-    }
-    printed.split_inclusive('\n').map(|line| if is_share_key_command(line) { &by_id } else { line }).collect()
-}
-
-fn is_share_key_command(line: &str) -> bool {
-    Tool::Console.command(line) == Some("shareKey") && Tool::Console.accepts(line.trim_end())
-}
-
-/// Returns advice as earlier releases gave it, whose logins had no `-2fa`. For example,
-/// `loginHSM CO admin -hpswd -2fa FILE` becomes `loginHSM CO admin -hpswd`.
-pub(super) fn without_second_factor(advice: &str) -> String {
-    let mut words: Vec<&str> = Vec::new();
-    for word in advice.split(' ') {
-        if matches!(words.as_slice(), [.., "loginHSM", _, _, "-hpswd", "-2fa"]) {
-            // `word` is the argument of `-2fa`. Drop both the option and its argument.
-            words.pop();
-        } else {
-            words.push(word);
-        }
-    }
-    words.join(" ")
-}
-
-/// Returns the output without the `-2fa` option in each login command that a Markdown page shows without that option.
-pub(crate) fn with_shown_logins(expected: &str, printed: String) -> String {
-    if !printed.contains("-2fa") {
-        return printed;
-    }
-
-    let as_shown = |line: &str| {
-        let earlier = without_second_factor(line);
-        let is_shown = earlier != line && expected.lines().any(|shown| shown.trim() == earlier);
-        if is_shown { earlier + "\n" } else { line.to_owned() }
-    };
-    printed.split_inclusive('\n').map(as_shown).collect()
 }
 
 /// Returns whether `line` is part of the advice in `text`, for example one of the commands that the advice lists.

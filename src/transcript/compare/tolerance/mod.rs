@@ -15,8 +15,9 @@
 //! | blank lines, and notices from standard error or about a paste | any file | `Part::is_optional`, `Part::is_notice` |
 //! | the firmware's release number | any file | [`release::without_release`] |
 //! | the wording of repair advice | any file | [`advice::reworded`] |
-//! | earlier help and messages; the width of `cloudhsm-cli`'s help | any file | [`earlier_wording::with_earlier_wording`] |
-//! | the hints that this run would give a person, and those of earlier releases | any file | [`hints::blanked`] |
+//! | any text of help | any file | `Evaluation::omits_help` |
+//! | the width of a usage error of `cloudhsm-cli` | any file | `Comparison::as_worded` |
+//! | the hints that this run would give a person | any file | [`hints::blanked`] |
 //! | the key labels that only a person sees, and the prompts that a person is spared | any file | a second play, by `PlayedAs::Person` |
 //! | the default cluster in the prompt of `cloudhsm-cli`, in place of the last one used | any file | `Console::select_prompt` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
@@ -33,13 +34,9 @@
 //! | any `key-length-bytes` of a private RSA key | a page | [`key_lengths::as_shown`] |
 //! | any HSM ID | a page on a test cluster | [`random::Unrepeatable`] |
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
-//! | user IDs in place of names in the `shareKey` command of repair advice | a page | [`advice::with_typed_ids`] |
-//! | no `-2fa` in the login command of repair advice | a page | [`advice::with_shown_logins`] |
-//! | any text of help | a page | `Command::is_help` |
 
 pub(crate) mod addresses;
 pub(crate) mod advice;
-pub(super) mod earlier_wording;
 pub(super) mod handles;
 pub(super) mod hints;
 pub(super) mod key_lengths;

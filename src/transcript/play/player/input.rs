@@ -337,11 +337,7 @@ impl<S: Stage> Console for Player<S> {
     }
 
     fn mention_directives(&mut self) {
-        // Up to version 1.8.0, the summary of directives ended with this line, so copied sessions may have it. Listing
-        // it in retired_hints.txt is not enough, because it looks like a directive and would be run. Only the output
-        // and the hints of the current run keep a line from being run.
-        const EARLIER_LAST_LINE: &str = "#! help explains them.";
-        self.journal.log().hints.extend([directive_summary(), EARLIER_LAST_LINE.to_owned()]);
+        self.journal.log().hints.push(directive_summary());
     }
 
     fn has_diagnostics(&self) -> bool {
