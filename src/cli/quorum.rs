@@ -15,7 +15,7 @@ use super::key::{Condition, reference};
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::signing::cli_file::{QuorumFile, RegistrationFile};
-use client::{Coverage, Error};
+use client::Coverage;
 use protocol::Refusal;
 use protocol::device::{DescribePartition, PartitionDescription};
 use protocol::key::KeyHandle;
@@ -249,7 +249,7 @@ fn delete(session: &mut Session<'_>, scope: Scope) -> CliResult {
 struct Values {
     user: u8,
     quorum: u8,
-    /// `None` if no HSM has reported a value. HSMs of earlier releases of this project have no service `cluster`.
+    /// `None` if no HSM has reported a value.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster: Option<u8>,
 }
@@ -257,19 +257,17 @@ struct Values {
 /// Lists the quorum value of each service. If the HSMs disagree, this lists the highest value, and warns.
 fn list_values(session: &mut Session<'_>) -> CliResult {
     let partitions = session.send_to_all(DescribePartition)?;
-    let mutual_tls = match session.wait(async |cluster| cluster.send_to_all(&[], DescribeMutualTls).await) {
-        Err(Error::Refused(Refusal::OlderRelease)) => None,
-        replies => Some(replies.unwrap_or_default()),
-    };
+    let mutual_tls =
+        session.wait(async |cluster| cluster.send_to_all(&[], DescribeMutualTls).await).unwrap_or_default();
 
     let user = values_of(Service::UserManagement, &partitions);
     let quorum = values_of(Service::MiscCo, &partitions);
     // Both 0 and 1 mean that no approval is required, and the output has 1 for that.
     let cluster: ValueByHsm =
-        mutual_tls.iter().flatten().map(|(number, found)| (*number, found.m_value.max(1))).collect();
+        mutual_tls.iter().map(|(number, found)| (*number, found.m_value.max(1))).collect();
 
     for number in session.cluster().members() {
-        if !user.contains_key(&number) || (mutual_tls.is_some() && !cluster.contains_key(&number)) {
+        if !user.contains_key(&number) || !cluster.contains_key(&number) {
             let server = session.cluster().name(number);
             session
                 .console

@@ -2,7 +2,7 @@
 
 use super::{Shell, state};
 use crate::cli::{
-    Command, Failure, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,
+    CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,
     parse, text, without_quoted_secrets,
 };
 use crate::console::{Console, Input, redact_every_word};
@@ -144,7 +144,7 @@ impl Session<'_> {
     }
 
     /// Prints why a command failed.
-    pub fn fail(&mut self, why: Failure) -> Outcome {
+    pub fn fail(&mut self, why: CliError) -> Outcome {
         tracing::warn!("command failed: {}", escaped(&why.0));
         self.result.fail(ErrorKind::Execution, &format!("the command failed: {}", escaped(&why.0)));
         self.console.print(&text(&Err(why)));

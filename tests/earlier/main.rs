@@ -4,9 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod damage;
-mod releases;
 mod trust;
-mod versions;
 
 use std::env;
 use std::fs;

@@ -3,12 +3,14 @@
 use client::cluster::{Cluster, Dial, PreparedRequest};
 use client::interrupt::Interrupt;
 use files::config::Config;
+use protocol::Secret;
 use protocol::masked::{HandleChoice, InsertKey, MaskedObject, OnConflict};
+use protocol::session::Login;
+use protocol::user::UserType;
 use serde_json::{Value, json};
 use testutils::process::{Exited, console, kmu, run, utf8};
 use wire::Limits;
 
-use crate::releases::login;
 use crate::{ALICE, Fixture, restore, stop};
 
 const RELEASE: &str = "c224223-trust";
@@ -130,4 +132,9 @@ fn execute(fixture: &Fixture, directory: &str, command: &str) -> String {
     let config = fixture.path(directory).join("cloudhsm_mgmt_util.cfg");
     let mut tool = kmu(&[utf8(&config), "singlecmd"]);
     run(tool.args(ALICE).args(command.split(' ')).current_dir(fixture.path("data")), "").stdout
+}
+
+fn login() -> Login {
+    let password = Secret::new("officer123".to_owned());
+    Login { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None }
 }

@@ -1,17 +1,23 @@
-//! Members that join the cluster, and members of an older protocol version.
+//! Members that join the cluster, and programs of another protocol version.
+
+use std::sync::Arc;
 
 use client::cluster::Dial;
-use client::ops::{CipherAlgorithm, KeyValue, Padding};
 use client::{Client, Settings};
 use files::config::Config;
-use protocol::key::{KeyClass, KeyType};
+use protocol::message::{Hello, MEMBER, VERSION, Welcome};
 use protocol::search::SearchKeys;
-use testutils::older_hsm::older_hsm;
+use testutils::acceptor::acceptor;
 use testutils::process::{hsmd, run, utf8};
+use testutils::raw_client::socket_address;
+use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
+use tokio_rustls::TlsConnector;
+use wire::frame::{MAX_HELLO, decode, encode, frames};
 use wire::link::Address;
+use wire::verifier::{Trust, client_config};
 
-use crate::{log_in, new_key, start};
+use crate::{log_in, start};
 
 #[test]
 fn the_next_call_learns_of_a_new_member() {
@@ -28,24 +34,44 @@ fn the_next_call_learns_of_a_new_member() {
 }
 
 #[test]
-fn every_version_imports_keys_and_encrypts_bulk_data_alike() {
+fn an_hsm_tells_a_client_of_another_version_its_own_and_hangs_up() {
+    let (cluster, _daemons) = start(1);
+    Runtime::new().unwrap().block_on(async {
+        for version in [1, VERSION - 1, VERSION + 1, MEMBER | 1] {
+            let tcp = TcpStream::connect(socket_address(&cluster, 0)).await.unwrap();
+            let tls = TlsConnector::from(Arc::new(client_config(Trust::Nobody, None).unwrap()));
+            let mut raw = frames(tls.connect("localhost".try_into().unwrap(), tcp).await.unwrap(), MAX_HELLO);
+            raw.send(encode(&Hello { version }).unwrap()).await.unwrap();
+            let welcome: Welcome = decode(&raw.next().await.unwrap().unwrap()).unwrap();
+            assert_eq!(welcome.version, VERSION);
+            assert!(raw.next().await.is_none_or(|frame| frame.is_err()), "{version}");
+        }
+    });
+}
+
+#[test]
+fn a_client_names_both_versions_and_what_to_upgrade() {
     let (cluster, _daemons) = start(1);
     let runtime = Runtime::new().unwrap();
     let server = Config::load(&cluster.config()).unwrap().entries()[0].clone();
-    let data: Vec<u8> = (0..=255).cycle().take(200_001).collect();
-    let cbc = || CipherAlgorithm::AesCbc([1; 16], Padding::Pkcs7);
-    let results = (protocol::release::NINTH..=protocol::message::VERSION).map(|version| {
-        let address = format!("{}:{}", server.hostname, server.port).parse().unwrap();
-        let address = Address::Socket(runtime.block_on(older_hsm(version, &cluster.path("hsm0"), address)));
+    for (version, remedy) in [(VERSION - 1, "hsmd, and restart it"), (VERSION + 1, "this program")] {
+        let tls = acceptor(&cluster.path("hsm0"));
+        let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
+        let address = Address::Socket(listener.local_addr().unwrap());
+        runtime.spawn(async move {
+            while let Ok((tcp, _)) = listener.accept().await {
+                let mut client = frames(tls.accept(tcp).await.unwrap(), MAX_HELLO);
+                client.next().await.unwrap().unwrap();
+                client
+                    .send(encode(&Welcome { version, hsm_id: "hsm-other".to_owned() }).unwrap())
+                    .await
+                    .unwrap();
+            }
+        });
+
         let client = Client::new(Settings::of_all(vec![Dial { address, ..Dial::new(&server).unwrap() }]));
-        client.log_in("alice", "crypto12").unwrap();
-        let imported = client.import_key(KeyValue::Secret(KeyType::Aes, &[3; 16]), new_key(KeyClass::Secret));
-        let key = client.load_key(imported.unwrap()).unwrap();
-        assert!(key.key.initial_attributes().is_none_or(|initial| initial == key.attributes), "{version}");
-        let encrypted = client.encrypt(&key, cbc(), &data).unwrap().bytes;
-        assert!(client.decrypt(&key, cbc(), &encrypted).unwrap() == data, "{version}");
-        (key.attributes, encrypted)
-    });
-    let results: Vec<_> = results.collect();
-    assert!(results.iter().all(|result| *result == results[0]));
+        let error = client.log_in("alice", "crypto12").unwrap_err().to_string();
+        let expected = format!("speaks protocol version {version}, this program {VERSION}; upgrade {remedy}");
+        assert!(error.contains(&expected), "{error}");
+    }
 }

@@ -1,6 +1,6 @@
 //! Every combination of a key's properties, through every format that holds a key.
 
-use hsm::{CopiedObject, EVENTS, Event, Hsm, SNAPSHOT};
+use hsm::{EVENTS, Event, Hsm, SNAPSHOT};
 use protocol::attribute::{Attribute, Value};
 use protocol::creation::{CreateKeys, KeySource, Property};
 use protocol::key::{Curve, GenerateByTemplate, KeyHandle};
@@ -64,11 +64,7 @@ fn properties_survive_events_snapshots_copies_and_replication() {
         let object = sim.mask(ALICE, handle).unwrap();
         let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
         assert_eq!(properties_on(&sim.world.hsm, copy), expected);
-        // Earlier releases read the variants up to 3.
-        let CopiedObject::Key(copied) = decode(&object.0).unwrap() else { panic!("it is a key") };
-        let (variant, since) =
-            [(0, None), (2, Some(7)), (3, Some(9)), (3, Some(9)), (4, Some(10))][usize::from(bits.min(4))];
-        assert_eq!((object.0[0], copied.since()), (variant, since));
+        assert_eq!(object.0[0], [0, 2, 3, 3, 4][usize::from(bits.min(4))], "the variant of the encoding");
     }
     states.sort();
     states.dedup();

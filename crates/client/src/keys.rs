@@ -15,13 +15,14 @@ use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, PrepareError, ServerError, ServerResult};
-use crate::commit::{Commit, InsertRound, Verdict};
+use crate::commit::{Commit, Verdict};
 use crate::copying::{AfterFailure, Control, CopyError, Destination, Key, copy};
 use crate::dispatch::{
     ChangeError, DispatchError, ServerResults, change, send_to_each, send_to_first, send_to_one,
 };
 use protocol::fence::{FenceKey, Fenced};
 use protocol::key::{DeleteKey, DescribeKey, FindKeys, KeyDescription, KeyHandle, Lifetime};
+use protocol::masked::OnConflict;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::{Operation, Refusal};
 
@@ -206,25 +207,23 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
 async fn copy_to_lacking(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
-    let mut next = Some(copies.commit.first_round(&cluster.server_numbers()));
-    while let Some(round) = next {
-        let results = copy_round(cluster, copies, from, handles, &round).await;
-        next = copies.commit.record(&round, results);
-    }
+    let lacking = copies.commit.lacking(&cluster.server_numbers());
+    let results = copy_to(cluster, copies, from, handles, &lacking).await;
+    copies.commit.record(results);
 }
 
-/// Sends copies of the keys to the HSMs of one round, and returns each HSM's result. It also notes the copies that a
+/// Sends copies of the keys to the HSMs in `scope`, and returns each HSM's result. It also notes the copies that a
 /// rollback would have to delete.
-async fn copy_round(
+async fn copy_to(
     cluster: &mut Cluster,
     copies: &mut Copies,
     from: usize,
     handles: &[KeyHandle],
-    round: &InsertRound,
+    scope: &[usize],
 ) -> Vec<(usize, Result<(), CopyError>)> {
-    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, round.existing)).collect();
+    let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, OnConflict::Commit)).collect();
     let mut destinations: Vec<_> =
-        round.scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
+        scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
@@ -340,7 +339,7 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
             Ok(Fenced { has_key: true }) => {
                 results.push((number, send_to_one(cluster, number, DeleteKey { handle }).await));
             }
-            Ok(Fenced { has_key: false }) | Err(ServerError::Refused(Refusal::OlderRelease)) => {}
+            Ok(Fenced { has_key: false }) => {}
             Err(error) => results.push((number, Err(error))),
         }
     }
@@ -348,7 +347,7 @@ pub async fn delete(cluster: &mut Cluster, handle: KeyHandle) -> Result<ServerRe
 }
 
 /// Returns the handle together with the identity of the key that it refers to, which `FenceKey` needs. Returns `None`
-/// for a session key, or if no HSM reports the identity. HSMs of earlier releases cannot report it.
+/// for a session key, or if no HSM reports the identity.
 async fn identify_token_key(
     cluster: &mut Cluster,
     found: &ServerResults<KeyDescription>,

@@ -145,8 +145,8 @@ impl SharedLogin {
         {
             let join = JoinLogin { user_type: self.login.user_type, name: self.login.name.clone(), ticket };
             match send_to_one(cluster, number, join).await {
-                // The HSM does not know the ticket, or supports no tickets, so the password is tried below.
-                Err(ServerError::Refused(Refusal::LoginFailure | Refusal::OlderRelease)) => {}
+                // The HSM does not know the ticket, so the password is tried below.
+                Err(ServerError::Refused(Refusal::LoginFailure)) => {}
                 // This HSM has accepted the password earlier, so the password was changed during the login.
                 Err(ServerError::Refused(Refusal::PasswordChanged)) if own_ticket.is_some() => {
                     return Err(ServerError::Refused(Refusal::LoginEnded));

@@ -59,8 +59,7 @@ pub(crate) struct Endpoint {
 #[derive(Clone)]
 pub(crate) struct HsmReport {
     pub(crate) hsm_id: String,
-    /// HSMs of the first release do not report their node ID.
-    pub(crate) node_id: Option<u32>,
+    pub(crate) node_id: u32,
     pub(crate) cluster: ClusterIdentity,
     pub(crate) cluster_type: ClusterType,
     pub(crate) members: Vec<Member>,
@@ -172,7 +171,7 @@ impl Membership {
         }
         let Some(endpoint) = self.endpoints.get_mut(number) else { return Ok(()) };
         match (&endpoint.listed, seen.node_id) {
-            (Some(Member { node_id, .. }), Some(own)) if *node_id != own => {
+            (Some(Member { node_id, .. }), own) if *node_id != own => {
                 Err(format!("node {own} is at this address, not node {node_id}"))
             }
             _ => {
@@ -204,31 +203,16 @@ impl Membership {
     }
 
     /// Returns whether an HSM belongs to the cluster that the client serves. The first HSM to respond defines that
-    /// cluster. If that HSM reported no cluster ID, the ID is taken from the first member that reports one.
+    /// cluster.
     fn is_of_served_cluster(&mut self, number: usize, seen: &HsmReport) -> bool {
-        let cluster = match &mut self.served {
+        match &self.served {
             ServedCluster::Unknown => {
                 self.served = ServedCluster::Proposed(number, seen.cluster.clone());
-                return true;
+                true
             }
-            ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => cluster,
-            ServedCluster::Ambiguous(_) => return false,
-        };
-        // A cluster and its clone have the same key, and an HSM of an earlier release reports no cluster ID, so
-        // `matches` may be unable to decide. The HSM then belongs to the cluster if it lists a member that a known HSM
-        // lists too, because a clone has other node IDs or addresses.
-        let mut known_members = self
-            .endpoints
-            .iter()
-            .filter_map(|endpoint| endpoint.seen.as_ref())
-            .flat_map(|seen| &seen.members);
-        let is_same_cluster = cluster
-            .matches(&seen.cluster)
-            .unwrap_or_else(|| known_members.any(|member| seen.members.contains(member)));
-        if is_same_cluster {
-            cluster.id = cluster.id.or(seen.cluster.id);
+            ServedCluster::Proposed(_, cluster) | ServedCluster::Settled(cluster) => *cluster == seen.cluster,
+            ServedCluster::Ambiguous(_) => false,
         }
-        is_same_cluster
     }
 
     /// Recomputes the members: the HSMs that are up and were not removed from the cluster, and every HSM that they
@@ -281,7 +265,7 @@ impl Membership {
         let is_member_endpoint = |Endpoint { dial, listed, seen, .. }: &Endpoint| match (listed, seen) {
             (Some(listed), _) => listed == member,
             (None, seen) => {
-                dial.is_at(member) || seen.as_ref().and_then(|seen| seen.own_entry(dial)) == Some(member)
+                dial.is_at(member) || seen.as_ref().and_then(HsmReport::own_entry) == Some(member)
             }
         };
         let known = self
@@ -305,7 +289,7 @@ struct Responding {
 
 impl Responding {
     fn node_id(&self) -> Option<u32> {
-        self.seen.own_entry(&self.dial).map(|own| own.node_id)
+        self.seen.own_entry().map(|own| own.node_id)
     }
 
     fn lists(&self, other: &Self) -> bool {
@@ -334,13 +318,9 @@ impl Endpoint {
 }
 
 impl HsmReport {
-    /// Returns the HSM's own entry in its list of members. The entry is found by the node ID, or by the address in
-    /// `dial` if the HSM reports no node ID.
-    fn own_entry(&self, dial: &Dial) -> Option<&Member> {
-        self.members.iter().find(|member| match self.node_id {
-            Some(node_id) => node_id == member.node_id,
-            None => dial.is_at(member),
-        })
+    /// Returns the HSM's own entry in its list of members.
+    fn own_entry(&self) -> Option<&Member> {
+        self.members.iter().find(|member| member.node_id == self.node_id)
     }
 }
 
@@ -357,13 +337,13 @@ mod tests {
         Membership::of(&(0..addresses).map(|number| dial(number).unwrap()).collect::<Vec<_>>())
     }
 
-    fn hsm(key: u8, id: Option<u8>, node_id: u32, nodes: &[u32]) -> HsmReport {
+    fn hsm(key: u8, id: u8, node_id: u32, nodes: &[u32]) -> HsmReport {
         let member =
             |node_id: &u32| Member { node_id: *node_id, hostname: format!("host{node_id}"), port: 2225 };
         HsmReport {
             hsm_id: format!("hsm-{node_id}"),
-            node_id: Some(node_id),
-            cluster: ClusterIdentity { key: vec![key], id: id.map(|id| ClusterId([id; 32])) },
+            node_id,
+            cluster: ClusterIdentity { key: vec![key], id: ClusterId([id; 32]) },
             cluster_type: ClusterType::default(),
             members: nodes.iter().map(member).collect(),
         }
@@ -371,24 +351,19 @@ mod tests {
 
     #[test]
     fn another_cluster_is_refused_and_in_the_first_discovery_so_is_the_configuration() {
-        for (first_id, second, is_member) in [
-            (Some(1), hsm(1, Some(1), 1, &[0, 1]), true),
-            (Some(1), hsm(1, Some(1), 5, &[5, 6]), true),
-            (Some(1), hsm(1, Some(2), 1, &[0, 1]), false),
-            (Some(1), hsm(2, Some(1), 1, &[0, 1]), false),
-            (Some(1), hsm(1, None, 1, &[0, 1]), true),
-            (Some(1), hsm(1, None, 2, &[2, 3]), false),
-            (None, hsm(1, Some(1), 1, &[0, 1]), true),
-            (None, hsm(1, None, 2, &[2, 3]), false),
-            (None, hsm(2, None, 1, &[0, 1]), false),
+        for (second, is_member) in [
+            (hsm(1, 1, 1, &[0, 1]), true),
+            (hsm(1, 1, 5, &[5, 6]), true),
+            (hsm(1, 2, 1, &[0, 1]), false),
+            (hsm(2, 1, 1, &[0, 1]), false),
         ] {
             for is_settled in [false, true] {
                 let mut membership = configured(2);
-                membership.admit(0, hsm(1, first_id, 0, &[0, 1])).unwrap();
+                membership.admit(0, hsm(1, 1, 0, &[0, 1])).unwrap();
                 if is_settled {
                     membership.settle();
                 }
-                let case = (first_id, &second.cluster, &second.members, is_settled);
+                let case = (&second.cluster, &second.members, is_settled);
                 assert_eq!(membership.admit(1, second.clone()).is_ok(), is_member, "{case:?}");
                 assert_eq!(membership.conflict().is_some(), !is_member && !is_settled, "{case:?}");
             }
@@ -405,7 +380,7 @@ mod tests {
         ] {
             let mut membership = configured(3);
             for (number, node_id) in [(1, 1), (0, 0), (2, 2)] {
-                membership.admit(number, hsm(1, Some(1), node_id, lists[number])).unwrap();
+                membership.admit(number, hsm(1, 1, node_id, lists[number])).unwrap();
                 membership.record(number, Observation::Responded);
             }
             assert_eq!(membership.members, expected, "{lists:?}");

@@ -4,7 +4,7 @@
 //! that runtime itself. Connections are kept until a logout, because a session key lives only as long as the connection
 //! that created it.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::runtime::{Builder, Runtime};
@@ -15,22 +15,19 @@ use crate::connection::LOGOUT_WAIT;
 use crate::idle::{Idle, Lent};
 use crate::interrupt::Interrupt;
 use crate::state::Shared;
-use crate::{Connection, Error, Key, Missed, Restrictions};
+use crate::{Connection, Error, Missed, Restrictions};
 
 /// A cluster as one HSM, for any number of threads. It starts no thread of its own.
 pub struct Client {
     shared: Arc<Shared>,
     idle: Idle<(Connection, Runtime)>,
-    /// The session key under which the values of imported keys are wrapped and then unwrapped. The number is the
-    /// [`login_epoch`](Self::login_epoch) at which the key was created, because the key ends with that login.
-    pub(crate) transport_key: Mutex<Option<(u64, Key)>>,
 }
 
 impl Client {
     /// Returns a client, which connects when it is first used.
     #[must_use]
     pub fn new(settings: Settings) -> Self {
-        Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new(), transport_key: Mutex::default() }
+        Self { shared: Arc::new(Shared::new(settings)), idle: Idle::new() }
     }
 
     /// Runs `work` with a connection from the pool, and blocks until it is done.
@@ -119,11 +116,6 @@ impl Client {
         if let Some(kept) = kept {
             self.idle.put_back(self.idle.lend(kept));
         }
-    }
-
-    /// Returns a number that changes whenever a login ends.
-    pub(crate) fn login_epoch(&self) -> u64 {
-        self.shared.state().epoch
     }
 
     /// Adds a new connection to the pool, and lends it to the caller.

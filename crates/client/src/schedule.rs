@@ -32,8 +32,6 @@ pub(crate) enum RetryPolicy {
     /// The request normally takes seconds, like generating an RSA key, so silence does not indicate a fault. The next
     /// member gets the request only after a failure.
     AfterFailure,
-    /// The request must not be done twice: after a lost response, only the same member gets it again.
-    SameMember,
     /// The caller has a fallback, so the call fails after the failover timeout.
     GiveUp,
     /// The configuration forbids retries, so the first member gets the full request timeout.
@@ -130,7 +128,7 @@ pub(crate) fn probe_wait(
 pub(crate) fn passes(policy: RetryPolicy) -> &'static [ProbeEffort] {
     match policy {
         RetryPolicy::Failover | RetryPolicy::Off => &[ProbeEffort::Routine, ProbeEffort::Thorough],
-        RetryPolicy::AfterFailure | RetryPolicy::SameMember => &[ProbeEffort::Fresh, ProbeEffort::Thorough],
+        RetryPolicy::AfterFailure => &[ProbeEffort::Fresh, ProbeEffort::Thorough],
         RetryPolicy::GiveUp => &[ProbeEffort::Routine],
     }
 }
@@ -148,7 +146,7 @@ pub(crate) fn attempts(
         // If every member was too slow in the first pass, the cluster may just be busy. So the last pass, which is the
         // thorough one, waits for the response.
         RetryPolicy::Failover => effort != ProbeEffort::Thorough && candidates.len() > 1,
-        RetryPolicy::AfterFailure | RetryPolicy::SameMember | RetryPolicy::Off => false,
+        RetryPolicy::AfterFailure | RetryPolicy::Off => false,
         RetryPolicy::GiveUp => true,
     };
     let timeout = has_fallback.then_some(timeout);
@@ -170,7 +168,7 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::ProbeEffort::{Fresh, Routine, Thorough};
-    use super::RetryPolicy::{AfterFailure, Failover, GiveUp, Off, SameMember};
+    use super::RetryPolicy::{AfterFailure, Failover, GiveUp, Off};
     use super::{Candidate, Wait, attempts, passes, probe_wait};
     use crate::health::{Health, Observation};
 
@@ -242,7 +240,6 @@ mod tests {
             (Failover, 2, &[Some(TIMEOUT), None][..]),
             (Failover, 1, &[None, None]),
             (AfterFailure, 2, &[None, None]),
-            (SameMember, 2, &[None, None]),
             (Off, 2, &[None, None]),
             (GiveUp, 1, &[Some(TIMEOUT)]),
         ] {

@@ -5,12 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{Material, PasswordHash, QuorumKey};
-use protocol::Since;
 use protocol::attribute::Attributes;
-use protocol::key::KeyHandle;
+use protocol::key::{Curve, KeyHandle};
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
-use protocol::release::{FIFTH, TENTH};
 use protocol::user::UserType;
 
 /// The plaintext of a masked object. Users are given by name, because their IDs differ between HSMs.
@@ -51,8 +49,7 @@ pub struct CopiedUser {
     pub quorum_key: Option<QuorumKey>,
 }
 
-/// The serialized form. A key is written as the oldest variant that holds its properties, so that HSMs of
-/// earlier releases can read exactly the keys whose restrictions they can enforce.
+/// The serialized form. A key is written as the first variant that holds its properties.
 #[derive(Serialize)]
 enum EncodedRef<'a> {
     Key(&'a CopiedKey),
@@ -75,8 +72,10 @@ enum Encoded {
 impl Serialize for CopiedObject {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = match self {
-            // Only this variant can hold the properties that were added in protocol version 10 or later.
-            Self::Key(key) if key.properties.since() >= TENTH => {
+            // Only this variant can hold a separate quorum for use, or the curve P-224.
+            Self::Key(key)
+                if key.properties.use_quorum.is_some() || key.properties.curve == Some(Curve::P224) =>
+            {
                 EncodedRef::KeyWithProperties(key, &key.properties)
             }
             Self::Key(key) => match key.properties.templates.as_deref() {
@@ -102,14 +101,5 @@ impl From<Encoded> for CopiedObject {
         let properties =
             KeyProperties { templates, unmodifiable, ..KeyProperties::implied_by(&key.attributes) };
         Self::Key(CopiedKey { properties, ..key })
-    }
-}
-
-impl CopiedKey {
-    /// Returns the first protocol version whose HSMs can hold the key. Returns `None` if that is before version 5,
-    /// because every release that replicates keys can hold such a key.
-    #[must_use]
-    pub fn since(&self) -> Option<u16> {
-        Some(self.attributes.since().max(self.properties.since())).filter(|since| *since >= FIFTH)
     }
 }

@@ -4,6 +4,14 @@
 //! Each stored value starts with a byte that gives its format. Every format that was ever written stays readable, and
 //! `tests/earlier/` has an HSM in each format. When you change a stored type, keep the old type here and add a new
 //! format number.
+//!
+//! These files also read or keep an earlier format:
+//!
+//! | Crate | Files |
+//! | --- | --- |
+//! | `hsm` | `key_format.rs`, `key_properties.rs`, `event.rs`, `copied.rs`, `trust.rs`, `audit/stored.rs` |
+//! | `hsmd` | `store/journal.rs`, `backup/earlier.rs`, `engine/core.rs`, `settings.rs`, `auditing/line.rs` |
+//! | `protocol` | `operation.rs` and `refusal.rs`, whose order is stored; `key_properties.rs` |
 
 use postcard::take_from_bytes;
 use serde::de::DeserializeOwned;

@@ -12,13 +12,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Since;
 use super::attribute::Attributes;
 use super::curve::Curve;
 use super::key_handle::KeyHandle;
 use super::key_templates::KeyTemplates;
 use super::metadata::RequestMetadata;
-use super::release::{FIRST, NINTH, SEVENTH, TENTH};
 
 /// The properties of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,25 +72,12 @@ impl KeyProperties {
 
     /// Returns the properties that no release before the tagged list knew, or `None` if the key has none.
     ///
-    /// Earlier releases know the templates, `unmodifiable` and the curve by other means. A hash of a key must include
-    /// those as they do, so that HSMs of different releases agree on it. Only the rest is hashed as a list.
+    /// Stored histories have hashes of keys, which include the templates, `unmodifiable` and the curve by other means.
+    /// Only the rest is hashed as a list.
     #[must_use]
     pub fn of_list_only(&self) -> Option<Self> {
         let rest = Self { templates: None, unmodifiable: false, curve: None, ..self.clone() };
         (rest != Self::default()).then_some(rest)
-    }
-}
-
-impl Since for KeyProperties {
-    /// Returns the first protocol version whose HSMs can hold a key with these properties.
-    fn since(&self) -> u16 {
-        let since = |tagged| match tagged {
-            Tagged::Templates(_) => SEVENTH,
-            Tagged::Unmodifiable => NINTH,
-            Tagged::Curve(curve) => curve.since(),
-            Tagged::UseQuorum(_) => TENTH,
-        };
-        Vec::from(self.clone()).into_iter().map(since).max().unwrap_or(FIRST)
     }
 }
 

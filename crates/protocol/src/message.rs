@@ -15,10 +15,9 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
-/// The current protocol version, which covers the messages, the operations and the refusals. A release that
-/// adds to any of these raises the version, and marks each addition with the new number: see
-/// [`release`](super::release).
-pub const VERSION: u16 = super::release::TWELFTH;
+/// The protocol version, which covers the messages, the operations, the refusals and replication. A release that changes
+/// any of these raises the version. A program speaks only this version.
+pub const VERSION: u16 = 13;
 
 /// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.
 pub const MEMBER: u16 = 0x8000;
@@ -39,13 +38,11 @@ pub struct Hello {
 
 /// The HSM's first frame.
 ///
-/// Later protocol versions append values to this struct in the same frame. Version 9 appends the HSM's
-/// [`ClusterType`](super::ClusterType), unless that is the default. Since version 10 the type is always appended, and
-/// after it an `Option` of the [`ClusterId`].
+/// Every version has this layout, so that a client can name the version of an HSM that it cannot use. If the versions
+/// are equal, the frame goes on with `Some` of the HSM's [`ClusterType`](super::ClusterType) and its [`ClusterId`].
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
-    /// The negotiated version, which is the client's. If the HSM is older, this is the HSM's version, and the
-    /// HSM closes the connection.
+    /// The HSM's [`VERSION`]. If the client has another, the HSM closes the connection.
     pub version: u16,
     /// The HSM's ID, such as `hsm-udw0tkfg1ab`, which is also the name of its partition.
     pub hsm_id: String,
@@ -65,7 +62,7 @@ pub struct Call<R = Request> {
     pub request: R,
 }
 
-/// The preconditions of a call. Since version 8 the client appends them to the [`Call`] in the same frame, unless they
+/// The preconditions of a call. The client appends them to the [`Call`] in the same frame, unless they
 /// are the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Terms {
@@ -145,7 +142,7 @@ pub struct OperationId(pub u128);
 /// The HSM's response to a [`Call`]. A successful dry run is `Ok(None)`.
 pub type Response = Result<Option<Reply>, Refusal>;
 
-/// What an HSM reports besides a [`Response`]. Since version 12 the HSM appends the notice to the response in the same
+/// What an HSM reports besides a [`Response`]. The HSM appends the notice to the response in the same
 /// frame, unless the notice is the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {

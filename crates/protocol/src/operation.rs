@@ -1,6 +1,6 @@
 //! The table of all operations that a client can request from an HSM. The table is at the end of this file.
 //!
-//! Each row gives the protocol version that added an operation, its reply, who may request it, its effect, its audit
+//! Each row gives an operation, its reply, who may request it, its effect, its audit
 //! opcode, and the quorum service (the class of operations) whose approvals it may need. A `-` means that the operation
 //! is not audited, or needs no approvals.
 //!
@@ -8,7 +8,7 @@
 //!
 //! 1. In the module for its subject, such as `user.rs`, define its struct and implement [`RequestMetadata`]. That
 //!    implementation is empty unless the operation names a user or a key.
-//! 2. Append a row to the table. In `since.rs`, list the fields of its struct and its reply that hold enums.
+//! 2. Append a row to the table. Raise the protocol's [`VERSION`](super::message::VERSION), once for each release.
 //! 3. In the `hsm` crate's module for the same subject, implement `Decide`, which works out the HSM's response.
 //! 4. In `src/cmu/json/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
 //!
@@ -123,10 +123,10 @@ pub enum Effect {
 /// Defines [`Request`], [`Reply`] and each [`Operation`] from one table. Written out, the two enums, the
 /// implementations and every forwarding `match` would repeat the same list, and could disagree.
 macro_rules! operations {
-    ($($since:literal: $operation:ident -> $reply:ty, $access:ident, $effect:ident, $opcode:tt, $service:tt;)*) => {
+    ($($operation:ident -> $reply:ty, $access:ident, $effect:ident, $opcode:tt, $service:tt;)*) => {
         /// A request for any operation.
         ///
-        /// New variants must be appended: their order is the wire format.
+        /// New variants must be appended, and none may be removed: stores hold replies by their position.
         #[derive(Clone, Serialize, Deserialize)]
         #[expect(missing_docs, reason = "each variant is documented at its struct")]
         pub enum Request { $($operation($operation),)* }
@@ -147,11 +147,6 @@ macro_rules! operations {
             #[must_use]
             pub fn name(&self) -> &'static str {
                 match self { $(Self::$operation(_) => stringify!($operation),)* }
-            }
-
-            /// Returns the first protocol version that has the operation, whatever its arguments.
-            pub(crate) fn operation_since(&self) -> u16 {
-                match self { $(Self::$operation(_) => $since,)* }
             }
 
             /// Returns the operation's lasting effect.
@@ -224,11 +219,6 @@ macro_rules! operations {
                 match self { $(Self::$operation(_) => stringify!($operation),)* }
             }
 
-            /// Returns the first protocol version that has the operation, whatever its result.
-            pub(crate) fn operation_since(&self) -> u16 {
-                match self { $(Self::$operation(_) => $since,)* }
-            }
-
             /// Calls the visitor with the concrete reply.
             pub fn visit<V, T>(&self, visitor: &V) -> T
             where
@@ -264,83 +254,83 @@ macro_rules! operations {
 
 // Where AWS's opcode for an operation is unknown, this project has chosen one above 0x1000.
 operations! {
-    // since, operation      reply                access         effect   opcode  quorum service
-    1:  DescribeHsm       -> HsmDescription,      Public,        None,    -,      -;
-    1:  ListMembers       -> Vec<Member>,         Public,        None,    -,      -;
-    1:  ListUsers         -> Vec<UserRow>,        Public,        None,    -,      -;
-    1:  Login             -> (),                  Anyone,        Session, 0x0d,   -;
-    1:  Logout            -> (),                  LoggedIn,      Session, 0x0e,   -;
-    1:  CreateUser        -> UserId,              Officer,       Change,  0x03,   UserManagement;
-    1:  DeleteUser        -> (),                  Officer,       Change,  0xa1,   UserManagement;
-    1:  ChangePassword    -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
-    1:  GenerateKey       -> Vec<KeyHandle>,      CryptoUser,    Change,  0x17,   -;
-    1:  DeleteKey         -> (),                  CryptoUser,    Change,  0x11,   -;
-    1:  FindKeys          -> Vec<KeyHandle>,      CryptoUser,    None,    -,      -;
-    1:  DescribeKey       -> KeyDescription,      CryptoUser,    None,    -,      -;
-    1:  ReadAttributes    -> Attributes,          CryptoUser,    None,    -,      -;
-    1:  SetAttribute      -> (),                  ByAttribute,   Change,  0x1f,   ManageKey;
-    1:  ShareKey          -> (),                  CryptoUser,    Change,  0x12,   ManageKey;
-    1:  ListKeys          -> KeyList,             Overseer,      None,    -,      -;
-    1:  ExtractKey        -> MaskedObject,        User,          None,    0xf0,   -;
-    1:  InsertKey         -> InsertOutcome<KeyHandle>, User,          Change,  0xf1,   -;
-    1:  ExtractUser       -> MaskedObject,        Officer,       None,    0xf0,   -;
-    1:  InsertUser        -> InsertOutcome<UserId>,    Officer,       Change,  0xf1,   UserManagement;
-    1:  GetCertificate    -> Certificate,         Public,        None,    -,      -;
-    1:  RegisterQuorumKey -> (),                  Oneself,       Change,  0x1001, -;
-    1:  SetMValue         -> (),                  Officer,       Change,  0x1002, MiscCo;
-    1:  GetMValue         -> u8,                  LoggedIn,      None,    -,      -;
-    1:  GetToken          -> Token,               LoggedIn,      Session, 0x1003, -;
-    1:  ApproveToken      -> (),                  LoggedIn,      Session, 0x1004, -;
-    1:  ListTokens        -> Vec<TokenRow>,       LoggedIn,      None,    -,      -;
-    1:  DeleteTokens      -> (),                  LoggedIn,      Session, 0x1005, -;
-    1:  GetDigest         -> Digest,              Anyone,        Session, -,      -;
-    1:  Sign              -> Signature,           CryptoUser,    Session, -,      UseKey;
-    2:  WrapKey           -> WrappedBytes,        CryptoUser,    Session, 0x1a,   ManageKey;
-    2:  UnwrapKey         -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
-    2:  WrapHost          -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
-    2:  UnwrapHost        -> SealedBytes,              CryptoUser,    Session, 0x1e,   UseKey;
-    2:  CreatePublicKey   -> KeyHandle,           CryptoUser,    Change,  0x1006, -;
-    2:  ReadPublicKey     -> PublicKeyInfo,       CryptoUser,    None,    -,      -;
-    2:  Verify            -> (),                  CryptoUser,    None,    -,      -;
-    2:  Attest            -> Attestation,         CryptoUser,    None,    -,      -;
-    2:  DescribePartition -> PartitionDescription, Public,       None,    -,      -;
-    2:  EndSessions       -> (),                  Officer,       Change,  0x1007, -;
-    2:  PrintUsers        -> UserFingerprints,          User,          None,    -,      -;
-    2:  PrintKeys         -> KeyFingerprints,           User,          None,    -,      -;
-    2:  ExtractKeys       -> Rows<MaskedObject>,  User,          None,    0xf0,   -;
-    2:  InsertKeys        -> Rows<InsertOutcome<KeyHandle>>, User,    Change,  0xf1,   -;
-    3:  GetTicket         -> Ticket,              LoggedIn,      Session, -,      -;
-    3:  JoinLogin         -> (),                  Anyone,        Session, -,      -;
-    3:  GenerateByTemplate -> Vec<KeyHandle>,     CryptoUser,    Change,  0x17,   -;
-    3:  FindHeldKeys      -> Vec<KeyHandle>,      CryptoUser,    None,    -,      -;
-    3:  UnwrapByTemplate  -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
-    3:  Encrypt           -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
-    3:  Decrypt           -> SealedBytes,              CryptoUser,    Session, -,      UseKey;
-    3:  Authenticate      -> Signature,           CryptoUser,    Session, -,      UseKey;
-    3:  VerifyCode        -> (),                  CryptoUser,    Session, -,      UseKey;
-    3:  CreatePublicByTemplate -> KeyHandle,      CryptoUser,    Change,  0x1006, -;
-    4:  StoreCertificate  -> (),                  CryptoUser,    Change,  0x100a, -;
-    4:  RemoveCertificate -> (),                  CryptoUser,    Change,  0x100b, -;
-    4:  ListCertificates  -> Vec<CertificateId>,  Public,        None,    -,      -;
-    4:  ReadCertificate   -> Box<StoredCertificate>, Public,        None,    -,      -;
-    4:  GenerateRandom    -> RandomBytes,         Anyone,        None,    -,      -;
-    4:  SetKeyQuorum      -> (),                  CryptoUser,    Change,  0x100c, ManageKey;
-    5:  DescribeMutualTls -> MutualTls,           Public,        None,    -,      -;
-    5:  RegisterTrustAnchor -> (),                Officer,       Change,  0x100d, Cluster;
-    5:  DeregisterTrustAnchor -> (),              Officer,       Change,  0x100e, Cluster;
-    5:  SetMutualTls      -> (),                  Officer,       Change,  0x100f, Cluster;
-    6:  DeriveKey         -> KeyHandle,           CryptoUser,    Change,  0x1010, UseKey;
-    7:  SetKeyTemplates   -> (),                  CryptoUser,    Change,  0x1011, ManageKey;
-    7:  ReadKeyTemplates  -> KeyTemplates,        CryptoUser,    None,    -,      -;
-    8:  SearchKeys        -> Vec<KeyRef>,         CryptoUser,    None,    -,      -;
-    8:  CreateKeys        -> Vec<KeyRef>,         CryptoUser,    Change,  0x17,   UseKey;
-    9:  AmendKey          -> (),                  CryptoUser,    Change,  0x1f,   ManageKey;
-    9:  InspectKey        -> KeyDetails,          User,          None,    -,      -;
-    10: SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
-    10: ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
-    10: ResumeLogin       -> (),                  Anyone,        Session, 0x0d,   -;
-    11: FenceKey          -> Fenced,              User,          Session, -,      -;
-    12: ImportKey         -> ImportedKey,         CryptoUser,    Session, 0x1b,   -;
-    12: EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
-    12: DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
+    // operation         reply                access         effect   opcode  quorum service
+    DescribeHsm       -> HsmDescription,      Public,        None,    -,      -;
+    ListMembers       -> Vec<Member>,         Public,        None,    -,      -;
+    ListUsers         -> Vec<UserRow>,        Public,        None,    -,      -;
+    Login             -> (),                  Anyone,        Session, 0x0d,   -;
+    Logout            -> (),                  LoggedIn,      Session, 0x0e,   -;
+    CreateUser        -> UserId,              Officer,       Change,  0x03,   UserManagement;
+    DeleteUser        -> (),                  Officer,       Change,  0xa1,   UserManagement;
+    ChangePassword    -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
+    GenerateKey       -> Vec<KeyHandle>,      CryptoUser,    Change,  0x17,   -;
+    DeleteKey         -> (),                  CryptoUser,    Change,  0x11,   -;
+    FindKeys          -> Vec<KeyHandle>,      CryptoUser,    None,    -,      -;
+    DescribeKey       -> KeyDescription,      CryptoUser,    None,    -,      -;
+    ReadAttributes    -> Attributes,          CryptoUser,    None,    -,      -;
+    SetAttribute      -> (),                  ByAttribute,   Change,  0x1f,   ManageKey;
+    ShareKey          -> (),                  CryptoUser,    Change,  0x12,   ManageKey;
+    ListKeys          -> KeyList,             Overseer,      None,    -,      -;
+    ExtractKey        -> MaskedObject,        User,          None,    0xf0,   -;
+    InsertKey         -> InsertOutcome<KeyHandle>, User,          Change,  0xf1,   -;
+    ExtractUser       -> MaskedObject,        Officer,       None,    0xf0,   -;
+    InsertUser        -> InsertOutcome<UserId>,    Officer,       Change,  0xf1,   UserManagement;
+    GetCertificate    -> Certificate,         Public,        None,    -,      -;
+    RegisterQuorumKey -> (),                  Oneself,       Change,  0x1001, -;
+    SetMValue         -> (),                  Officer,       Change,  0x1002, MiscCo;
+    GetMValue         -> u8,                  LoggedIn,      None,    -,      -;
+    GetToken          -> Token,               LoggedIn,      Session, 0x1003, -;
+    ApproveToken      -> (),                  LoggedIn,      Session, 0x1004, -;
+    ListTokens        -> Vec<TokenRow>,       LoggedIn,      None,    -,      -;
+    DeleteTokens      -> (),                  LoggedIn,      Session, 0x1005, -;
+    GetDigest         -> Digest,              Anyone,        Session, -,      -;
+    Sign              -> Signature,           CryptoUser,    Session, -,      UseKey;
+    WrapKey           -> WrappedBytes,        CryptoUser,    Session, 0x1a,   ManageKey;
+    UnwrapKey         -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
+    WrapHost          -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
+    UnwrapHost        -> SealedBytes,              CryptoUser,    Session, 0x1e,   UseKey;
+    CreatePublicKey   -> KeyHandle,           CryptoUser,    Change,  0x1006, -;
+    ReadPublicKey     -> PublicKeyInfo,       CryptoUser,    None,    -,      -;
+    Verify            -> (),                  CryptoUser,    None,    -,      -;
+    Attest            -> Attestation,         CryptoUser,    None,    -,      -;
+    DescribePartition -> PartitionDescription, Public,       None,    -,      -;
+    EndSessions       -> (),                  Officer,       Change,  0x1007, -;
+    PrintUsers        -> UserFingerprints,          User,          None,    -,      -;
+    PrintKeys         -> KeyFingerprints,           User,          None,    -,      -;
+    ExtractKeys       -> Rows<MaskedObject>,  User,          None,    0xf0,   -;
+    InsertKeys        -> Rows<InsertOutcome<KeyHandle>>, User,    Change,  0xf1,   -;
+    GetTicket         -> Ticket,              LoggedIn,      Session, -,      -;
+    JoinLogin         -> (),                  Anyone,        Session, -,      -;
+    GenerateByTemplate -> Vec<KeyHandle>,     CryptoUser,    Change,  0x17,   -;
+    FindHeldKeys      -> Vec<KeyHandle>,      CryptoUser,    None,    -,      -;
+    UnwrapByTemplate  -> KeyHandle,           CryptoUser,    Change,  0x1b,   UseKey;
+    Encrypt           -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
+    Decrypt           -> SealedBytes,              CryptoUser,    Session, -,      UseKey;
+    Authenticate      -> Signature,           CryptoUser,    Session, -,      UseKey;
+    VerifyCode        -> (),                  CryptoUser,    Session, -,      UseKey;
+    CreatePublicByTemplate -> KeyHandle,      CryptoUser,    Change,  0x1006, -;
+    StoreCertificate  -> (),                  CryptoUser,    Change,  0x100a, -;
+    RemoveCertificate -> (),                  CryptoUser,    Change,  0x100b, -;
+    ListCertificates  -> Vec<CertificateId>,  Public,        None,    -,      -;
+    ReadCertificate   -> Box<StoredCertificate>, Public,        None,    -,      -;
+    GenerateRandom    -> RandomBytes,         Anyone,        None,    -,      -;
+    SetKeyQuorum      -> (),                  CryptoUser,    Change,  0x100c, ManageKey;
+    DescribeMutualTls -> MutualTls,           Public,        None,    -,      -;
+    RegisterTrustAnchor -> (),                Officer,       Change,  0x100d, Cluster;
+    DeregisterTrustAnchor -> (),              Officer,       Change,  0x100e, Cluster;
+    SetMutualTls      -> (),                  Officer,       Change,  0x100f, Cluster;
+    DeriveKey         -> KeyHandle,           CryptoUser,    Change,  0x1010, UseKey;
+    SetKeyTemplates   -> (),                  CryptoUser,    Change,  0x1011, ManageKey;
+    ReadKeyTemplates  -> KeyTemplates,        CryptoUser,    None,    -,      -;
+    SearchKeys        -> Vec<KeyRef>,         CryptoUser,    None,    -,      -;
+    CreateKeys        -> Vec<KeyRef>,         CryptoUser,    Change,  0x17,   UseKey;
+    AmendKey          -> (),                  CryptoUser,    Change,  0x1f,   ManageKey;
+    InspectKey        -> KeyDetails,          User,          None,    -,      -;
+    SummarizeKeys     -> KeySummaries,        User,          None,    -,      -;
+    ReadKeyProperties -> KeyProperties,       User,          None,    -,      -;
+    ResumeLogin       -> (),                  Anyone,        Session, 0x0d,   -;
+    FenceKey          -> Fenced,              User,          Session, -,      -;
+    ImportKey         -> ImportedKey,         CryptoUser,    Session, 0x1b,   -;
+    EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
+    DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
 }

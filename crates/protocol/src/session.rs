@@ -84,9 +84,9 @@ pub struct Ticket {
     /// The secret that proves the login. Besides random bytes, it has two parts that let an HSM say why it rejects the
     /// ticket:
     ///
-    /// * Since version 8, the proof ends with hashes of the stored password hash. From these, any HSM of the cluster
+    /// * The proof ends with hashes of the stored password hash. From these, any HSM of the cluster
     ///   can tell whether the password has changed.
-    /// * Since version 10, the first 16 bytes tell the issuing HSM whether the user's sessions were closed after it
+    /// * The first 16 bytes tell the issuing HSM whether the user's sessions were closed after it
     ///   issued the ticket.
     pub proof: SecretBytes,
 }

@@ -1,10 +1,7 @@
 //! A client's connection to one HSM, called a *link*.
 //!
-//! Opening a link has three phases: the TCP connection, the TLS handshake, and the hello, in which the two sides agree
-//! on a protocol version. The link then carries one call at a time.
-//!
-//! The protocol versions are named [`FIRST`], [`SECOND`] and so on, and [`VERSION`] is the newest. Later versions
-//! append values to some messages, in the same frame. The appended values are called the *trailer*.
+//! Opening a link has three phases: the TCP connection, the TLS handshake, and the hello, in which the two sides
+//! compare their protocol versions. The link then carries one call at a time.
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
@@ -28,10 +25,8 @@ use super::no_sigpipe::NoSigpipeStream;
 use super::verifier::{self, IdentityError};
 use super::{Limits, TimeoutError, Timer, keepalive, within};
 use files::os_error_text;
-use protocol::device::DescribePartition;
-use protocol::message::{Call, ClusterId, Hello, MEMBER, Notice, Response, Round, VERSION, Welcome};
-use protocol::release::{FIRST, SECOND, TENTH, TWELFTH};
-use protocol::{ClusterType, Operation, Request};
+use protocol::ClusterType;
+use protocol::message::{ClusterId, Hello, MEMBER, Notice, Response, VERSION, Welcome};
 
 /// The address of an HSM.
 #[derive(Clone, Debug)]
@@ -52,8 +47,7 @@ pub struct Link {
     timer: Timer,
     hsm_id: String,
     cluster_type: ClusterType,
-    cluster_id: Option<ClusterId>,
-    version: u16,
+    cluster_id: ClusterId,
     /// The notice that came with the last response.
     notice: Notice,
 }
@@ -87,8 +81,13 @@ pub enum OpenError {
     Closed,
     #[error("the server is not an HSM ({0})")]
     NotAnHsm(#[from] MessageError),
-    #[error("the server speaks protocol version {0}, this program {VERSION}")]
+    #[error("the server speaks protocol version {0}, this program {VERSION}; upgrade {older}", older = older_side(*.0))]
     Version(u16),
+}
+
+/// Names what has to be upgraded if an HSM speaks this other protocol version.
+fn older_side(version: u16) -> &'static str {
+    if version < VERSION { "hsmd, and restart it" } else { "this program" }
 }
 
 /// An error from a call that got no response. The HSM may or may not have executed it.
@@ -127,8 +126,7 @@ impl Link {
         Self::open_and_log(address, tls, limits, "limited").await
     }
 
-    /// Opens a link with the latest protocol version that the HSM supports, and logs the outcome. `success` is the word
-    /// to log if the link opens.
+    /// Opens a link, and logs the outcome. `success` is the word to log if the link opens.
     async fn open_and_log(
         address: &Address,
         tls: Arc<ClientConfig>,
@@ -136,12 +134,7 @@ impl Link {
         success: &str,
     ) -> Result<Self, OpenError> {
         let started = Instant::now();
-        let opened = match Self::open_as(VERSION, address, Arc::clone(&tls), limits).await {
-            Err(OpenError::Version(older @ FIRST..VERSION)) => {
-                Self::open_older(older, address, tls, limits).await
-            }
-            opened => opened,
-        };
+        let opened = Self::open_as(VERSION, address, tls, limits).await;
         debug!(
             address = address.host_and_port(),
             outcome = %opened.as_ref().map_or_else(OpenError::kind, |_| success.to_owned()),
@@ -151,35 +144,20 @@ impl Link {
         opened
     }
 
-    /// Connects to an HSM of an earlier release.
-    ///
-    /// An HSM that announces version 1 may really have version 2. To find out, this function sends a dry run of
-    /// `DescribePartition`, which version 2 added. An HSM of version 1 closes the connection when it gets that request,
-    /// so the link is then opened again.
-    async fn open_older(
-        version: u16,
-        address: &Address,
-        tls: Arc<ClientConfig>,
-        limits: &Limits,
-    ) -> Result<Self, OpenError> {
-        let link = Self::open_as(version, address, Arc::clone(&tls), limits).await?;
-        if version != FIRST {
-            return Ok(link);
-        }
-        let request: Request = DescribePartition.into_request();
-        let payload = frame::encode(&Call { round: Round::Rehearse, request })?;
-        match link.call(payload, limits).await {
-            Ok((link, _)) => Ok(Self { version: SECOND, ..link }),
-            Err(_) => Self::open_as(version, address, tls, limits).await,
-        }
-    }
-
-    /// Like [`open`](Self::open), but announces the given protocol version, and does not fall back to an older one.
+    /// Like [`open`](Self::open), for an HSM that connects to another member of its cluster.
     ///
     /// # Errors
     ///
     /// See [`open`](Self::open).
-    pub async fn open_as(
+    pub async fn open_as_member(
+        address: &Address,
+        tls: Arc<ClientConfig>,
+        limits: &Limits,
+    ) -> Result<Self, OpenError> {
+        Self::open_as(VERSION | MEMBER, address, tls, limits).await
+    }
+
+    async fn open_as(
         version: u16,
         address: &Address,
         tls: Arc<ClientConfig>,
@@ -204,7 +182,7 @@ impl Link {
             within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
         frames.set_limit(MAX_RESPONSE);
         let timer = Timer::new(limits);
-        Ok(Self { frames, timer, hsm_id, cluster_type, cluster_id, version, notice: Notice::default() })
+        Ok(Self { frames, timer, hsm_id, cluster_type, cluster_id, notice: Notice::default() })
     }
 
     /// Returns the ID that the HSM announced, such as `hsm-udw0tkfg1ab`.
@@ -219,24 +197,16 @@ impl Link {
         self.cluster_type
     }
 
-    /// Returns the ID of the HSM's cluster, or `None` if the link's protocol version is older than 10, or the link
-    /// connects two HSMs.
+    /// Returns the ID of the HSM's cluster.
     #[must_use]
-    pub fn cluster_id(&self) -> Option<ClusterId> {
+    pub fn cluster_id(&self) -> ClusterId {
         self.cluster_id
     }
 
-    /// Returns the protocol version that is used on this link. Between two HSMs, it includes the [`MEMBER`] bit.
-    #[must_use]
-    pub fn version(&self) -> u16 {
-        self.version
-    }
-
     /// Returns the notice of the HSM's last response, which says whether the cluster's list of HSMs has changed.
-    /// Returns `None` if the link's protocol version is older than 12, which added notices.
     #[must_use]
-    pub fn notice(&self) -> Option<Notice> {
-        (self.version >= TWELFTH).then_some(self.notice)
+    pub fn notice(&self) -> Notice {
+        self.notice
     }
 
     /// Returns whether the HSM has neither closed the connection nor sent unsolicited data.
@@ -372,30 +342,23 @@ async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
 async fn exchange_hello(
     frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     version: u16,
-) -> Result<(String, ClusterType, Option<ClusterId>), OpenError> {
-    let is_from_hsm = version & MEMBER != 0;
-    let plain_version = version & !MEMBER;
-    let expects_cluster_id = !is_from_hsm && plain_version >= TENTH;
-
+) -> Result<(String, ClusterType, ClusterId), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
     // Read even if the write has failed. The write's error shows only that the connection is broken, but the server
     // may have sent a TLS alert with the reason.
-    let (welcome, (cluster_type, cluster_id)): (Welcome, _) = match (frames.next().await, sent) {
-        (Some(Ok(frame)), _) if expects_cluster_id => frame::decode_with_trailer(&frame)?,
-        (Some(Ok(frame)), _) => {
-            let (welcome, cluster_type) = frame::decode_with_trailer(&frame)?;
-            (welcome, (cluster_type, None))
-        }
+    let (welcome, cluster): (Welcome, Option<_>) = match (frames.next().await, sent) {
+        (Some(Ok(frame)), _) => frame::decode_with_trailer(&frame)?,
         (Some(Err(error)), _) => return Err(tls_error(&error)),
         (None, Err(error)) => return Err(tls_error(&error)),
         (None, Ok(())) => return Err(OpenError::Closed),
     };
-    if welcome.version != plain_version {
+    if welcome.version != VERSION {
         return Err(OpenError::Version(welcome.version));
     }
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(OpenError::NotAnHsm(MessageError));
     }
+    let (cluster_type, cluster_id) = cluster.ok_or(MessageError)?;
     Ok((welcome.hsm_id, cluster_type, cluster_id))
 }
 

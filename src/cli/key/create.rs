@@ -82,8 +82,8 @@ impl QuorumValues {
         }
     }
 
-    /// Returns the values as properties of the new key. `Quorum` alone sets both values. HSMs of earlier releases do
-    /// not support `UseQuorum`, so it is added only if the values differ.
+    /// Returns the values as properties of the new key. `Quorum` alone sets both values. So
+    /// `UseQuorum` is added only if the values differ.
     fn properties(self) -> impl Iterator<Item = Property> {
         let usage = (self.usage != self.manage).then_some(Property::UseQuorum(self.usage));
         [Property::Quorum(self.manage)].into_iter().chain(usage)

@@ -235,8 +235,8 @@ fn exclude_failed<R>(
     let mut replies = BTreeMap::new();
     for (number, response) in responses {
         match response {
-            // These two errors are no failure: the server lacks the object, or its release has no such objects.
-            Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle | Refusal::OlderRelease)) => {
+            // An invalid handle is no failure: the server lacks the object.
+            Ok(_) | Err(ServerError::Refused(Refusal::InvalidHandle)) => {
                 replies.insert(number, response.ok());
             }
             Err(failure) => {

@@ -229,7 +229,7 @@ fn an_unauthenticated_peer_is_refused() {
     let address = Address::Named(cluster.address(0), cluster.port);
     let open = || {
         let tls = Arc::new(client_config(Trust::Nobody, None).unwrap());
-        runtime.block_on(Link::open_as(0x8001, &address, tls, &Limits::default())).unwrap()
+        runtime.block_on(Link::open_as_member(&address, tls, &Limits::default())).unwrap()
     };
     let send_frame =
         |link: Link, frame| runtime.block_on(link.request::<Result<(), u32>>(frame, &Limits::default()));

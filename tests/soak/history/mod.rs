@@ -42,7 +42,6 @@ trait Role: Send {
     fn verify(&mut self, verifier: &Actor) -> String;
 }
 
-/// In every fourth history, one member speaks the previous protocol version to clients.
 pub(crate) fn play(seed: u64, time: Duration) -> Result<(), String> {
     let result = thread::spawn(move || run(seed, time)).join();
     result.map_err(|_| format!("the history failed with --seed {seed} --seconds {}", time.as_secs()))
@@ -52,7 +51,7 @@ fn run(seed: u64, time: Duration) {
     let runtime = Runtime::new().unwrap();
     let _inside = runtime.enter();
     let replacements = (time.as_secs() / 30).clamp(1, 12) as u32;
-    let mut testbed = Testbed::new(3 + replacements, seed.is_multiple_of(4));
+    let mut testbed = Testbed::new(3 + replacements);
     let mut roles = create_roles(&testbed, seed);
     let is_over = &AtomicBool::new(false);
     thread::scope(|scope| {
@@ -79,7 +78,7 @@ fn create_roles(testbed: &Testbed, seed: u64) -> Vec<Box<dyn Role>> {
     let actor = |role: &str, user_type, name| testbed.actor(SeededRandom::new(seed, role), user_type, name);
     let discoverer =
         |role: &str, user_type, name| testbed.discoverer(SeededRandom::new(seed, role), user_type, name);
-    let owner = |number, actor| Box::new(Owner::new(actor, number, testbed.is_mixed));
+    let owner = |number, actor| Box::new(Owner::new(actor, number));
     vec![
         owner(0, actor("owner 0", Cu, "alice")),
         owner(1, actor("owner 1", Cu, "alice")),

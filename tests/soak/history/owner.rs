@@ -13,8 +13,6 @@ use super::{Actor, Role};
 pub(super) struct Owner {
     actor: Actor,
     number: usize,
-    /// An older member has no fence, so it may show an outdated copy until it replicates.
-    is_mixed: bool,
     steps: usize,
     acknowledged: usize,
     keys: Vec<Model>,
@@ -23,16 +21,8 @@ pub(super) struct Owner {
 }
 
 impl Owner {
-    pub(super) fn new(actor: Actor, number: usize, is_mixed: bool) -> Self {
-        Self {
-            actor,
-            number,
-            is_mixed,
-            steps: 0,
-            acknowledged: 0,
-            keys: Vec::new(),
-            failed_creations: Vec::new(),
-        }
+    pub(super) fn new(actor: Actor, number: usize) -> Self {
+        Self { actor, number, steps: 0, acknowledged: 0, keys: Vec::new(), failed_creations: Vec::new() }
     }
 
     fn create(&mut self, name: String) {
@@ -48,7 +38,7 @@ impl Owner {
 impl Role for Owner {
     fn step(&mut self) {
         self.steps += 1;
-        if !self.keys.is_empty() && !self.is_mixed {
+        if !self.keys.is_empty() {
             let model = &self.keys[self.keys.len() - 1 - self.actor.random.below(self.keys.len().min(8))];
             let _ = self.actor.client.run(async |cluster| model.audit(cluster, &model.key).await);
         }

@@ -34,7 +34,7 @@ pub(crate) fn all() -> Vec<Trial> {
         Trial::test(name, move || {
             let runtime = Runtime::new().unwrap();
             let _inside = runtime.enter();
-            scenario(&Testbed::new(3, false));
+            scenario(&Testbed::new(3));
             Ok(())
         })
     };

@@ -15,24 +15,18 @@ use hsmd::storage::directory::{HsmDirectory, read_cluster_name};
 use protocol::Secret;
 use protocol::device::Member;
 use protocol::key::DescribeKey;
-use protocol::message::VERSION;
 use protocol::session::Login;
 use protocol::user::UserType;
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::older_hsm::older_hsm;
 use testutils::process::poll;
 use testutils::random::SeededRandom;
 use testutils::raw_client::socket_address;
-use tokio::runtime::Handle;
 use wire::link::Address;
 
 use super::direct::DirectClient;
 use super::network::{Direction, Path};
 use crate::nodes::{Node, on_small_disk};
-
-/// The HSM that clients see with the previous protocol version, in a mixed cluster.
-const OLDER: usize = 1;
 
 /// The HSM whose disk fills up.
 const SMALL: u32 = 2;
@@ -52,7 +46,6 @@ pub(super) struct Testbed {
     /// The members that are not about to leave.
     pub(super) staying: Arc<Mutex<Vec<DirectClient>>>,
     direct: Vec<DirectClient>,
-    pub(super) is_mixed: bool,
 }
 
 /// A client with paths of its own, as through mapped ports.
@@ -77,7 +70,7 @@ impl Actor {
 }
 
 impl Testbed {
-    pub(super) fn new(count: u32, is_mixed: bool) -> Self {
+    pub(super) fn new(count: u32) -> Self {
         let cluster = Arc::new(Cluster::activated(count));
         cluster.set_replication_interval(Some(1));
         let start = |number| {
@@ -88,12 +81,8 @@ impl Testbed {
         let users =
             ["alice", "bob", "carol", "dave"].map(|name| format!("createUser CU {name} {CO_PASSWORD}\ny\n"));
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\n{}", users.concat())).with_code(0);
-        let mut targets: Vec<_> = (0..count).map(|number| socket_address(&cluster, number)).collect();
+        let targets: Vec<_> = (0..count).map(|number| socket_address(&cluster, number)).collect();
         let advertised = targets.iter().copied().map(Path::to).collect();
-        if is_mixed {
-            targets[OLDER] =
-                Handle::current().block_on(older_hsm(VERSION - 1, &nodes[OLDER].directory(), targets[OLDER]));
-        }
         let config = Config::load(&cluster.config()).unwrap();
         let dials: Vec<_> = config.servers().map(|server| Dial::new(server).unwrap()).collect();
         let direct: Vec<_> = dials.iter().map(DirectClient::new).collect();
@@ -108,7 +97,6 @@ impl Testbed {
             nodes,
             advertised,
             targets,
-            is_mixed,
         };
         testbed.nodes[3..].iter().for_each(|spare| spare.end("-TERM"));
         testbed.restart_members();
@@ -124,10 +112,6 @@ impl Testbed {
         };
         let seeds = self.dials.iter().zip(&paths).map(dial).collect();
         self.client_paths.lock().unwrap().extend(paths.clone());
-        if self.is_mixed {
-            // An older HSM has no fence against late messages.
-            paths.remove(OLDER);
-        }
         Actor { paths, ..logged_in(seeds, random, user_type, name) }
     }
 
@@ -168,7 +152,7 @@ impl Testbed {
                 let direction = random.weighted(&[(1, Direction::Request), (1, Direction::Response)]);
                 let paths = self.client_paths.lock().unwrap();
                 let to_one = paths.iter().skip(members[0]).step_by(self.nodes.len());
-                to_one.filter(|_| !self.is_mixed).for_each(|path| path.cut(direction, time * 2));
+                to_one.for_each(|path| path.cut(direction, time * 2));
             }
             6 if self.nodes[SMALL as usize].has_small_disk() => {
                 self.nodes[SMALL as usize].without_space(|| sleep(time * 2));

@@ -13,8 +13,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use wire::frame::{MAX_BATCH_CALL, MAX_RESPONSE, frames};
 use wire::verifier::{Trust, client_config};
 
+use crate::acceptor::acceptor;
 use crate::cluster::{Cluster, edit_servers};
-use crate::older_hsm::acceptor;
 use crate::raw_client::socket_address;
 
 /// A relay to the first HSM of a cluster. Dropping it closes its connections.

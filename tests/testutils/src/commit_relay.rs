@@ -16,8 +16,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use wire::frame::{MAX_BATCH_CALL, MAX_RESPONSE, decode_call, frames};
 use wire::verifier::{Trust, client_config};
 
+use crate::acceptor::acceptor;
 use crate::cluster::Cluster;
-use crate::older_hsm::acceptor;
 use crate::raw_client::socket_address;
 use crate::wait::wait_until;
 

@@ -41,6 +41,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 #![allow(missing_docs, reason = "only the tests use this crate")]
 
+pub mod acceptor;
 pub mod background;
 pub mod bulk_keys;
 mod capture;
@@ -50,7 +51,6 @@ pub mod commit_relay;
 pub mod cover;
 pub mod environment;
 pub mod family;
-pub mod older_hsm;
 pub mod openssl;
 pub mod privileges;
 pub mod process;

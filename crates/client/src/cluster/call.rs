@@ -17,7 +17,6 @@ use super::request_log::RequestLog;
 use super::round::{Execute, RoundKind};
 use super::{Cluster, Dial, PreparedRequest, ServerError, ServerResult};
 use protocol::message::{Reservation, Response, Terms};
-use protocol::release::EIGHTH;
 use protocol::{Access, Effect, Operation, Refusal};
 use wire::frame::with_terms;
 use wire::link::Link;
@@ -48,8 +47,6 @@ struct Outgoing {
     terms: Terms,
     access: Access,
     login: LoginEffect,
-    /// The first protocol version that can decode the request.
-    since: u16,
     /// Whether the server makes a lasting change.
     is_commit: bool,
     /// Builds the error for a missing response from its reason.
@@ -97,7 +94,6 @@ impl Cluster {
         let terms = Terms { keys: request.keys.clone(), reservation };
         let call = K::encoded(request, number);
         let login = request.login.clone();
-        let since = request.since;
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
 
         let round_name = match (K::IS_COMMIT, reservation) {
@@ -109,21 +105,12 @@ impl Cluster {
 
         self.send(
             number,
-            Outgoing {
-                call,
-                terms,
-                access: O::ACCESS,
-                login,
-                since,
-                is_commit,
-                no_response: K::no_response,
-                log,
-            },
+            Outgoing { call, terms, access: O::ACCESS, login, is_commit, no_response: K::no_response, log },
         )
     }
 
     fn send(&mut self, number: usize, outgoing: Outgoing) -> CallFuture {
-        let Outgoing { call, terms, access, login, since, is_commit, no_response, log } = outgoing;
+        let Outgoing { call, terms, access, login, is_commit, no_response, log } = outgoing;
         let grace = self.grace;
         let taken = self.take_link(number, access);
         let limits = self.limits;
@@ -136,13 +123,7 @@ impl Cluster {
                 Err(error) => return (None, Err(error)),
             };
 
-            // An HSM closes the connection on a request that it cannot decode, and the login would be lost.
-            if link.version() < since {
-                return (Some(link), Err(ServerError::Refused(Refusal::OlderRelease)));
-            }
-            // Terms exist since version 8 of the protocol.
-            let encoded = if link.version() < EIGHTH { Ok(call) } else { with_terms(call, &terms) };
-            let Ok(call) = encoded else {
+            let Ok(call) = with_terms(call, &terms) else {
                 return (Some(link), Err(ServerError::Refused(Refusal::InvalidInput)));
             };
             // After an interrupt, no commit is sent. Other requests are sent only if there is a grace period to

@@ -56,8 +56,7 @@ impl Cluster {
         }
 
         let cluster = ClusterIdentity::of(link);
-        let is_foreign =
-            self.required_cluster.as_ref().is_some_and(|required| required.differs_from(&cluster));
+        let is_foreign = self.required_cluster.as_ref().is_some_and(|required| *required != cluster);
         let foreign_cause = is_foreign.then(|| foreign(link.hsm_id()));
         if !self.are_servers_pinned {
             return foreign_cause;
@@ -79,7 +78,7 @@ impl Cluster {
             return Some(format!("{hsm_id}, known as server {}, is at this address", other.number()));
         }
 
-        if !server.history.first_cluster.as_ref()?.differs_from(cluster) {
+        if server.history.first_cluster.as_ref()? == cluster {
             return None;
         }
         let other = others().find(|other| other.history.first_cluster.as_ref() == Some(cluster))?;
@@ -111,7 +110,7 @@ impl History {
             if previous.hsm_id == hsm_id && previous.cluster == *cluster {
                 reached.node_id = previous.node_id;
             }
-            if previous.cluster.differs_from(cluster) && first_cluster.differs_from(cluster) {
+            if previous.cluster != *cluster && *first_cluster != *cluster {
                 reached.change = Some(ClusterChange { from: previous.cluster, to: cluster.clone() });
             }
         }

@@ -15,8 +15,7 @@ use wire::link::Link;
 pub(crate) struct ClusterIdentity {
     /// The public key in the cluster's certificate.
     pub(crate) key: Vec<u8>,
-    /// `None` for HSMs of earlier releases, which do not send it.
-    pub(crate) id: Option<ClusterId>,
+    pub(crate) id: ClusterId,
 }
 
 /// Two configured servers, by name, that belong to different clusters.
@@ -30,21 +29,6 @@ impl ClusterIdentity {
         let key = certificate::parse(&presented).map(|presented| presented.public_key().raw.to_vec());
         Self { key: key.unwrap_or_default(), id: link.cluster_id() }
     }
-
-    /// Returns whether the two identities are of the same cluster. Returns `None` if the keys are equal but an ID is
-    /// missing, because one cluster may then be a clone of the other.
-    pub(crate) fn matches(&self, other: &Self) -> Option<bool> {
-        if self.key == other.key {
-            self.id.zip(other.id).map(|(own, other)| own == other)
-        } else {
-            Some(false)
-        }
-    }
-
-    /// Returns whether these are known to be two clusters.
-    pub(super) fn differs_from(&self, other: &Self) -> bool {
-        self.matches(other) == Some(false)
-    }
 }
 
 impl Cluster {
@@ -57,11 +41,8 @@ impl Cluster {
     pub fn pin(&mut self) -> Result<(), MixedClustersError> {
         let known: Vec<(&Server, _)> =
             self.servers.iter().filter_map(|server| Some((server, server.identity()?))).collect();
-        // Prefer an identity that has a cluster ID, because only the ID tells a cluster from its clones.
-        let Some((first, required)) = known.iter().min_by_key(|(_, identity)| identity.id.is_none()) else {
-            return Ok(());
-        };
-        if let Some((other, _)) = known.iter().find(|(_, other)| required.differs_from(other)) {
+        let Some((first, required)) = known.first() else { return Ok(()) };
+        if let Some((other, _)) = known.iter().find(|(_, other)| required != other) {
             return Err(MixedClustersError(first.to_string(), other.to_string()));
         }
         self.required_cluster = Some((*required).clone());
@@ -71,24 +52,24 @@ impl Cluster {
 
 impl Server {
     /// Returns the ID of this server's cluster, which differs from that of any clone. Returns `None` unless the server
-    /// is trusted, and for an HSM of an early release, which sends no ID.
+    /// is trusted.
     #[must_use]
     pub fn cluster_id(&self) -> Option<ClusterId> {
-        self.identity()?.id
+        Some(self.identity()?.id)
     }
 
     /// Returns whether this server and `other` have proved to belong to different clusters, such as a cluster and its
     /// clone.
     #[must_use]
     pub fn is_foreign_to(&self, other: &Self) -> bool {
-        self.identity().zip(other.identity()).is_some_and(|(own, other)| own.differs_from(other))
+        self.identity().zip(other.identity()).is_some_and(|(own, other)| own != other)
     }
 }
 
 /// Names the cluster by the first 8 bytes of its ID.
 impl fmt::Display for ClusterIdentity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some(ClusterId(id)) = self.id else { return f.write_str("a cluster of an earlier release") };
+        let ClusterId(id) = self.id;
         write!(f, "cluster {:016x}", u64::from_be_bytes(id.first_chunk().copied().unwrap_or_default()))
     }
 }

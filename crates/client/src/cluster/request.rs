@@ -29,8 +29,6 @@ pub struct PreparedRequest<O> {
     /// The encoded commit. A read, which has no dry run, is sent in this form too.
     pub(super) commit: Bytes,
     pub(super) login: LoginEffect,
-    /// The first protocol version that can decode the request.
-    pub(super) since: u16,
     /// The keys that the request's handles must still refer to: see [`with_keys`](Self::with_keys).
     pub(super) keys: Vec<KeyRef>,
     /// Whether all servers must apply this request and other clients' changes of the same [`Resource`], such as one
@@ -113,7 +111,6 @@ impl<O: Operation> PreparedRequest<O> {
 
     fn with_id(id: OperationId, request: &Request) -> Result<Self, PrepareError> {
         let login = LoginEffect::of(request);
-        let since = request.since();
         let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
         let dry_run = frame::encode(&Call { round: Round::Rehearse, request })?;
         let commit = frame::encode(&Call { round: Round::Perform(id), request })?;
@@ -128,7 +125,6 @@ impl<O: Operation> PreparedRequest<O> {
             dry_run,
             commit,
             login,
-            since,
             keys: Vec::new(),
             is_ordered,
             variants: BTreeMap::new(),
@@ -137,8 +133,7 @@ impl<O: Operation> PreparedRequest<O> {
         })
     }
 
-    /// Makes HSMs refuse the request unless these handles still refer to these keys. HSMs of earlier releases cannot
-    /// check that.
+    /// Makes HSMs refuse the request unless these handles still refer to these keys.
     #[must_use]
     pub fn with_keys(self, keys: impl IntoIterator<Item = KeyRef>) -> Self {
         Self { keys: keys.into_iter().collect(), ..self }

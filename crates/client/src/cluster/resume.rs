@@ -8,10 +8,10 @@ use std::time::Instant;
 
 use super::round::Execute;
 use super::{Cluster, LoggedInUser, PreparedRequest, Server, ServerError, ServerResult};
+use protocol::Operation;
 use protocol::quorum::ListTokens;
 use protocol::session::{Login, ResumeLogin};
 use protocol::user::{ChangePassword, UserType};
-use protocol::{Operation, Refusal};
 
 /// A login that can be repeated.
 pub(super) struct KeptLogin {
@@ -84,11 +84,7 @@ impl Cluster {
         began: Instant,
     ) -> ServerResult<()> {
         let age_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-        match self.execute_on(number, ResumeLogin { login: login.clone(), age_ms }).await {
-            // An HSM of an earlier release does not know `ResumeLogin`, and gets an ordinary login.
-            Err(ServerError::Refused(Refusal::OlderRelease)) => self.execute_on(number, login).await,
-            result => result,
-        }
+        self.execute_on(number, ResumeLogin { login, age_ms }).await
     }
 
     async fn execute_on<O: Operation>(&mut self, number: usize, operation: O) -> ServerResult<O::Reply> {

@@ -291,9 +291,9 @@ impl Server {
     }
 
     /// Returns the notice that came with the HSM's last response, which says whether the cluster's members have
-    /// changed. Returns `None` if there is no link, or the HSM is too old to send notices.
+    /// changed. Returns `None` if there is no link.
     pub(crate) fn notice(&self) -> Option<Notice> {
-        self.link.as_ref()?.notice()
+        self.link.as_ref().map(Link::notice)
     }
 
     /// Returns whether the connection is still open, as far as this end knows without sending anything. If it is not,

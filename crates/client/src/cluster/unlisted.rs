@@ -260,11 +260,10 @@ fn node_id(server: &Server) -> Option<u32> {
     server.history.latest.as_ref()?.node_id
 }
 
-/// Returns whether two servers have last led to the same cluster. Returns `None` if either was never reached, or if its
-/// HSM is too old to tell a cluster from its clone.
+/// Returns whether two servers have last led to the same cluster. Returns `None` if either was never reached.
 fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> {
     let latest = |number: usize| cluster.servers().get(number)?.history.latest.as_ref();
-    latest(one)?.cluster.matches(&latest(other)?.cluster)
+    Some(latest(one)?.cluster == latest(other)?.cluster)
 }
 
 /// Returns the members of the cluster of `source` that no entry of the configuration stands for, by its address or its

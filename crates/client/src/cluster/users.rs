@@ -12,7 +12,6 @@ use super::request_log::RequestLog;
 use super::round::{Execute, RoundKind};
 use super::{Dial, OpenOutcome, PreparedRequest, ServerError};
 use protocol::message::{Reservation, Terms};
-use protocol::release::EIGHTH;
 use protocol::user::{ListUsers, UserRow};
 use wire::Limits;
 use wire::frame::with_terms;
@@ -49,11 +48,7 @@ async fn list_users(
     // completes end up in commands.
     let OpenOutcome::Trusted(link) = dial.open(&limits).await else { return None };
     // A read has no dry run, and is sent in the form of a commit.
-    let mut call = request.commit.clone();
-    // Terms, which are the preconditions of a call, exist since version 8 of the protocol.
-    if link.version() >= EIGHTH {
-        call = with_terms(call, terms).ok()?;
-    }
+    let call = with_terms(request.commit.clone(), terms).ok()?;
 
     let log = RequestLog::start(request.name, None);
     let (link, result) = match link.call(call, &limits).await {

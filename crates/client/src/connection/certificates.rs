@@ -21,11 +21,7 @@ impl Connection {
     ///
     /// If no member responds.
     pub async fn certificates(&mut self) -> Result<Vec<(CertificateId, StoredCertificate)>, Error> {
-        let lists = match self.send_to_all(&[], ListCertificates).await {
-            // HSMs of earlier releases store no certificates.
-            Err(Error::Refused(Refusal::OlderRelease)) => Vec::new(),
-            lists => lists?,
-        };
+        let lists = self.send_to_all(&[], ListCertificates).await?;
         let holders = lists.into_iter().flat_map(|(number, ids)| ids.into_iter().map(move |id| (id, number)));
         let mut found = Vec::new();
         // The map leaves one holder for each certificate.

@@ -1,10 +1,6 @@
 //! Failover: sending a request to one member after another until one has executed it.
 //!
 //! [`schedule`] decides the order and the timeouts.
-//!
-//! Some requests must not run twice ([`RetryPolicy::SameMember`]). If the response to such a request is lost, the
-//! request goes to no other member. Only the member that may have executed it would recognize the repetition, by the
-//! request's id.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -28,16 +24,24 @@ impl Connection {
         request: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
-        let is_replaceable = keys.iter().any(|key| key.is_replaceable) && self.can_fail_over();
+        self.fail_over_from(None, keys, request, policy).await
+    }
+
+    /// Works like [`fail_over`](Self::fail_over), but tries the `preferred` member first.
+    pub(super) async fn fail_over_from<O: Operation>(
+        &mut self,
+        preferred: Option<usize>,
+        keys: &[&Key],
+        request: &PreparedRequest<O>,
+        policy: RetryPolicy,
+    ) -> Result<(usize, O::Reply), Error> {
         let policy = match policy {
-            // The caller can create the key again on another member instead of waiting: see `Key::replaceable`.
-            RetryPolicy::Failover if is_replaceable => RetryPolicy::GiveUp,
             RetryPolicy::Failover if !self.settings().retries => RetryPolicy::Off,
             other => other,
         };
         let mut pauses = THROTTLE_PAUSES_MS.map(Duration::from_millis).into_iter();
         loop {
-            match (self.try_members(keys, request, policy).await, pauses.next()) {
+            match (self.try_members(preferred, keys, request, policy).await, pauses.next()) {
                 (Err(Error::Refused(Refusal::Busy)), Some(pause)) if self.settings().retries => {
                     tokio::time::sleep(pause).await;
                 }
@@ -61,21 +65,19 @@ impl Connection {
     /// before the call fails.
     async fn try_members<O: Operation>(
         &mut self,
+        preferred: Option<usize>,
         keys: &[&Key],
         request: &PreparedRequest<O>,
         policy: RetryPolicy,
     ) -> Result<(usize, O::Reply), Error> {
         let mut errors = BTreeMap::<usize, ServerError>::new();
-        // The member that may have executed a request which must not run twice.
-        let mut member_in_doubt = None;
 
         for effort in schedule::passes(policy).iter().copied() {
             match effort {
                 ProbeEffort::Routine => self.refresh().await,
                 ProbeEffort::Fresh | ProbeEffort::Thorough => self.prepare(effort).await,
             }
-            let members = member_in_doubt.map_or_else(|| self.rotated_members(), |member| vec![member]);
-            let candidates = self.candidates(keys, members);
+            let candidates = self.candidates(keys, preferred);
             errors.retain(|member, _| candidates.iter().any(|candidate| candidate.member == *member));
 
             for attempt in schedule::attempts(candidates, policy, effort, self.settings().failover_timeout) {
@@ -86,14 +88,7 @@ impl Connection {
                     Some(Err(error)) => self.check_failover(attempt.member, error)?,
                     None => self.absence_error(attempt.member),
                 };
-
-                let is_in_doubt =
-                    policy == RetryPolicy::SameMember && matches!(error, ServerError::NoAnswer(_));
-                member_in_doubt = is_in_doubt.then_some(attempt.member);
                 errors.insert(attempt.member, error);
-                if is_in_doubt {
-                    break;
-                }
             }
 
             // A further pass helps only if members did not respond, and not if the call was refused.
@@ -166,13 +161,14 @@ impl Connection {
         members
     }
 
-    fn candidates(&self, keys: &[&Key], members: Vec<usize>) -> Vec<Candidate> {
+    fn candidates(&self, keys: &[&Key], preferred: Option<usize>) -> Vec<Candidate> {
         let candidate = |member| Candidate {
             member,
-            has_keys: is_holder_of_all(keys, member),
+            has_keys: is_holder_of_all(keys, member) && preferred.is_none_or(|preferred| preferred == member),
             is_ready: self.is_ready(member),
         };
-        let possible = members.into_iter().filter(|member| keys.iter().all(|key| key.may_be_on(*member)));
+        let possible =
+            self.rotated_members().into_iter().filter(|member| keys.iter().all(|key| key.may_be_on(*member)));
         possible.map(candidate).collect()
     }
 }

@@ -51,25 +51,18 @@ impl Connection {
         lacking: &mut Vec<usize>,
         results: &mut ServerResults<()>,
     ) -> Result<Vec<usize>, Error> {
-        // A key without an identity is known only to HSMs of earlier releases, and cannot be fenced.
-        let Some(key) = key.reference() else { return Ok(Vec::new()) };
         if lacking.is_empty() {
             return Ok(Vec::new());
         }
 
         let mut arrived = Vec::new();
-        for (number, result) in
-            self.send_round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key })?).await
+        for (number, result) in self
+            .send_round(&std::mem::take(lacking), &PreparedRequest::new(FenceKey { key: key.id() })?)
+            .await
         {
             match result {
                 Ok(fenced) if fenced.has_key => arrived.push(number),
                 Ok(_) => lacking.push(number),
-                Err(ServerError::Refused(Refusal::OlderRelease)) => {
-                    let name = self.name(number);
-                    tracing::warn!(
-                        "{name} is of an older release: a late message can undo this change there"
-                    );
-                }
                 Err(error) => results.push((number, Err(error))),
             }
         }

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::{Connection, ProbeEffort, RetryPolicy, request_for};
-use crate::cluster::{PreparedRequest, ServerError};
+use crate::cluster::PreparedRequest;
 use crate::commit::Commit;
 use crate::dispatch::ServerResults;
 use crate::schedule::Attempt;
 use crate::{Error, Missed, Settings};
 use protocol::Refusal;
-use protocol::amendment::{AmendKey, Amendment, InspectKey, KeyDetails};
-use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value};
-use protocol::key::{DeleteKey, DescribeKey, FindHeldKeys, KeyDescription, KeyHandle, Lifetime, ListKeys};
+use protocol::amendment::{AmendKey, Amendment, InspectKey};
+use protocol::attribute::{Attribute, Attributes, SetAttribute, Value};
+use protocol::key::{DeleteKey, DescribeKey, KeyDescription, KeyHandle, Lifetime};
 use protocol::key_properties::ReadKeyProperties;
 use protocol::search::{KeyRef, SearchKeys};
 use protocol::user::{UserId, UserRow, UserType};
@@ -23,40 +23,23 @@ use protocol::user::{UserId, UserRow, UserType};
 pub struct Key {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
-    /// `None` if only HSMs of earlier releases have the key, because they report no identities.
-    pub(super) identity: Option<[u8; 16]>,
+    pub(super) identity: [u8; 16],
     /// The members on which the key was last seen.
     pub(super) holders: Vec<usize>,
     /// Whether the key is known to be a session key, which exists on one member only.
     pub(super) is_session_key: bool,
-    /// Whether the caller can create the key again: see [`replaceable`](Self::replaceable).
-    pub(super) is_replaceable: bool,
     pub(super) initial_attributes: Option<Arc<Attributes>>,
 }
 
 impl Key {
-    pub(super) fn new(handle: KeyHandle, identity: Option<[u8; 16]>, holder: usize) -> Self {
-        Self {
-            handle,
-            identity,
-            holders: vec![holder],
-            is_session_key: false,
-            is_replaceable: false,
-            initial_attributes: None,
-        }
-    }
-
-    /// Marks a session key that the caller can create again on another member. If the only HSM that has the key does
-    /// not respond, a request with the key then fails after the failover timeout, instead of waiting longer.
-    #[must_use]
-    pub fn replaceable(self) -> Self {
-        Self { is_replaceable: true, ..self }
+    pub(super) fn new(KeyRef { handle, identity }: KeyRef, holder: usize) -> Self {
+        Self { handle, identity, holders: vec![holder], is_session_key: false, initial_attributes: None }
     }
 
     /// Returns an id that is equal for any two results that refer to the same key.
     #[must_use]
     pub fn id(&self) -> KeyRef {
-        KeyRef { handle: self.handle, identity: self.identity.unwrap_or_default() }
+        KeyRef { handle: self.handle, identity: self.identity }
     }
 
     /// Returns whether the key has passed [the availability check](Connection::check_availability).
@@ -70,11 +53,6 @@ impl Key {
     #[must_use]
     pub fn initial_attributes(&self) -> Option<Arc<Attributes>> {
         self.initial_attributes.clone()
-    }
-
-    /// Returns the handle and the identity, for an HSM to check. Returns `None` if the key has no identity.
-    pub(super) fn reference(&self) -> Option<KeyRef> {
-        self.identity.map(|_| self.id())
     }
 
     /// Returns whether member `number` may have the key. A token key may have been replicated to any member.
@@ -105,20 +83,7 @@ impl Connection {
     ///
     /// If no member has searched.
     pub async fn search(&mut self, search: &SearchKeys) -> Result<(Vec<Key>, Missed), Error> {
-        let mut results = ServerResults::<Vec<_>>::new();
-        for (number, result) in
-            self.fan_out(&PreparedRequest::new(search.clone())?, ProbeEffort::Routine).await
-        {
-            let keys = match result {
-                Ok(keys) => Ok(keys.into_iter().map(|key| (key.handle, Some(key.identity))).collect()),
-                Err(ServerError::Refused(Refusal::OlderRelease)) => {
-                    let handles = self.find_handles(number, search).await?;
-                    Ok(handles.into_iter().map(|handle| (handle, None)).collect())
-                }
-                Err(error) => Err(error),
-            };
-            results.push((number, keys));
-        }
+        let results = self.fan_out(&PreparedRequest::new(search.clone())?, ProbeEffort::Routine).await;
         let missed = self.missed(&results);
         Ok((merge_found(self.replies(&[], results)?), missed))
     }
@@ -186,9 +151,7 @@ impl Connection {
         };
         let delete = request_for(&[key], DeleteKey { handle: key.handle })?;
         match self.fail_over(&[key], &delete, RetryPolicy::GiveUp).await {
-            // The deletion is put off only for a key with an identity. Otherwise it could hit another key that has the
-            // handle by then.
-            Err(Error::Unreachable(_)) if key.identity.is_some() => {
+            Err(Error::Unreachable(_)) => {
                 if let Some(endpoint) = self.shared.state().membership.endpoints.get_mut(*holder) {
                     endpoint.discarded.push(key.id());
                 }
@@ -237,14 +200,9 @@ impl Connection {
     ///
     /// If no member has the key.
     pub async fn attributes(&mut self, key: &Key) -> Result<Attributes, Error> {
-        let handle = key.handle;
-        match self.send(&[key], InspectKey { handle }).await {
-            Err(Error::Refused(Refusal::OlderRelease)) => self.send(&[key], ReadAttributes { handle }).await,
-            details => {
-                let (_description, attributes) = details?.into_parts();
-                Ok(attributes)
-            }
-        }
+        let (_description, attributes) =
+            self.send(&[key], InspectKey { handle: key.handle }).await?.into_parts();
+        Ok(attributes)
     }
 
     /// Returns the users and attributes of a key on each member that has it.
@@ -253,23 +211,10 @@ impl Connection {
     ///
     /// If no member has the key.
     pub async fn inspect(&mut self, key: &Key) -> Result<Vec<(usize, (KeyDescription, Attributes))>, Error> {
-        let handle = key.handle;
-        let mut results = ServerResults::new();
-        for (number, result) in
-            self.fan_out(&request_for(&[key], InspectKey { handle })?, ProbeEffort::Routine).await
-        {
-            if result != Err(ServerError::Refused(Refusal::OlderRelease)) {
-                results.push((number, result.map(KeyDetails::into_parts)));
-                continue;
-            }
-            // An HSM of an earlier release needs two requests instead.
-            let described = self.send_round(&[number], &request_for(&[key], DescribeKey { handle })?).await;
-            let read = self.send_round(&[number], &request_for(&[key], ReadAttributes { handle })?).await;
-            for ((_, description), (_, attributes)) in described.into_iter().zip(read) {
-                results.push((number, description.and_then(|description| Ok((description, attributes?)))));
-            }
-        }
-        self.replies(&[key], results)
+        let request = request_for(&[key], InspectKey { handle: key.handle })?;
+        let results = self.fan_out(&request, ProbeEffort::Routine).await;
+        let replies = self.replies(&[key], results)?;
+        Ok(replies.into_iter().map(|(number, details)| (number, details.into_parts())).collect())
     }
 
     /// Returns how many users must approve each use of a key, if that differs from the key's M value. The M value is
@@ -279,11 +224,7 @@ impl Connection {
     ///
     /// If no member has the key.
     pub async fn use_quorum(&mut self, key: &Key) -> Result<Option<u8>, Error> {
-        match self.send(&[key], ReadKeyProperties { handle: key.handle }).await {
-            // An HSM of an earlier release cannot hold a key with a separate quorum.
-            Err(Error::Refused(Refusal::OlderRelease)) => Ok(None),
-            properties => Ok(properties?.use_quorum),
-        }
+        Ok(self.send(&[key], ReadKeyProperties { handle: key.handle }).await?.use_quorum)
     }
 
     /// Asks every member to describe the key, in order to find out which members have it.
@@ -294,38 +235,17 @@ impl Connection {
     ) -> Result<ServerResults<KeyDescription>, Error> {
         Ok(self.fan_out(&request_for(&[key], DescribeKey { handle: key.handle })?, effort).await)
     }
-
-    /// Searches an HSM of an earlier release, which knows no identities.
-    async fn find_handles(&mut self, number: usize, search: &SearchKeys) -> Result<Vec<KeyHandle>, Error> {
-        let found = match search.clone() {
-            SearchKeys::Usable(find) => self.send_to(number, find).await,
-            SearchKeys::Held(find) => self.send_to(number, FindHeldKeys { find }).await,
-            SearchKeys::All => {
-                let list = self.send_to(number, ListKeys { user: None, hash: false }).await;
-                list.map(|list| list.keys.into_iter().map(|(handle, _)| handle).collect())
-            }
-        };
-        // If the HSM is too old even for this search, then it does not know the key type, and so has no such keys.
-        if matches!(found, Err(Error::Refused(Refusal::OlderRelease))) { Ok(Vec::new()) } else { found }
-    }
 }
 
-/// A key as one member reports it. HSMs of earlier releases report no identity.
-type FoundKey = (KeyHandle, Option<[u8; 16]>);
-
 /// Merges the members' search results. Keys with one handle are the same key unless their identities differ.
-fn merge_found(by_member: Vec<(usize, Vec<FoundKey>)>) -> Vec<Key> {
+fn merge_found(by_member: Vec<(usize, Vec<KeyRef>)>) -> Vec<Key> {
     let mut by_handle = BTreeMap::<_, Vec<Key>>::new();
     for (number, found) in by_member {
-        for (handle, identity) in found {
-            let keys = by_handle.entry(handle).or_default();
-            let is_same = |key: &&mut Key| key.identity.zip(identity).is_none_or(|(one, other)| one == other);
-            match keys.iter_mut().find(is_same) {
-                Some(key) => {
-                    key.identity = key.identity.or(identity);
-                    key.holders.push(number);
-                }
-                None => keys.push(Key::new(handle, identity, number)),
+        for reference in found {
+            let keys = by_handle.entry(reference.handle).or_default();
+            match keys.iter_mut().find(|key| key.id() == reference) {
+                Some(key) => key.holders.push(number),
+                None => keys.push(Key::new(reference, number)),
             }
         }
     }

@@ -132,7 +132,7 @@ impl Connection {
         separate.open(&[0], |_| (), |_, _| ()).await;
         let result = send_to_one(&mut separate, 0, login).await;
         if result.is_ok() {
-            // Closing the link would end the login too, but on a slow or older HSM perhaps only after the caller's next
+            // Closing the link would end the login too, but on a slow HSM perhaps only after the caller's next
             // change has arrived. An HSM refuses some changes of a user who is logged in.
             let _ = send_to_one(&mut separate, 0, Logout).await;
         }

@@ -335,7 +335,7 @@ impl Connection {
 
 /// Prepares an operation so that HSMs refuse it if the handle of one of these keys has come to refer to another key.
 fn request_for<O: Operation>(keys: &[&Key], operation: O) -> Result<PreparedRequest<O>, Error> {
-    Ok(PreparedRequest::new(operation)?.with_keys(keys.iter().filter_map(|key| key.reference())))
+    Ok(PreparedRequest::new(operation)?.with_keys(keys.iter().map(|key| key.id())))
 }
 
 /// Returns whether all of these keys were last seen on member `number`. Without keys, that is true of every member.
@@ -345,6 +345,6 @@ fn is_holder_of_all(keys: &[&Key], number: usize) -> bool {
 
 /// Returns whether a refusal depends on the HSM, so that another member may succeed.
 fn is_specific_to_hsm(refusal: Refusal) -> bool {
-    use Refusal::{InvalidHandle, OlderRelease, OutOfResources, ShuttingDown, StoreFailure};
-    matches!(refusal, InvalidHandle | OlderRelease | OutOfResources | ShuttingDown | StoreFailure)
+    use Refusal::{InvalidHandle, OutOfResources, ShuttingDown, StoreFailure};
+    matches!(refusal, InvalidHandle | OutOfResources | ShuttingDown | StoreFailure)
 }

@@ -278,10 +278,7 @@ async fn identify(detached: &mut Cluster, number: usize, shared: &Shared) -> Ser
         shared.state().membership.endpoints.get(number).and_then(|endpoint| endpoint.seen.clone());
     let node_id = match earlier_report.filter(|report| report.hsm_id == hsm_id) {
         Some(report) => report.node_id,
-        None => match send_to_one(detached, number, DescribePartition).await {
-            Err(ServerError::Refused(Refusal::OlderRelease)) => None,
-            described => Some(described?.node_id),
-        },
+        None => send_to_one(detached, number, DescribePartition).await?.node_id,
     };
     let report = HsmReport { hsm_id, node_id, cluster, cluster_type, members };
     shared.state().membership.admit(number, report).map_err(ServerError::NotReached)

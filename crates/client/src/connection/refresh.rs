@@ -70,7 +70,7 @@ impl Connection {
     /// Returns whether a member is up, and would report a change on this connection.
     fn would_send_notice(&self, number: usize) -> bool {
         let notice = self.cluster.servers().get(number).and_then(Server::notice);
-        // The default notice means that the HSM can send notices, and has had nothing to report.
+        // The default notice means that the HSM has had nothing to report.
         notice == Some(Notice::default())
             && self.is_ready(number)
             && self.shared.state().membership.is_up(number)

@@ -9,7 +9,7 @@ use super::keys::Key;
 use super::{Connection, request_for};
 use crate::Error;
 use crate::schedule::RetryPolicy;
-use protocol::key::{DescribeKey, KeyHandle};
+use protocol::key::DescribeKey;
 
 /// Whether a session key still exists. The variants are ordered from the most usable to the least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,9 +58,9 @@ impl Connection {
         if !creation.is_for_session()
             || inputs.iter().any(|key| key.is_session_key || !key.holders.contains(&home))
         {
-            return self.create_from(inputs, creation).await;
+            return self.create_from(inputs, creation, None).await;
         }
-        let keys = self.create_preferring(home, inputs, creation).await?;
+        let keys = self.create_from(inputs, creation, Some(home)).await?;
         let creator = keys.first().and_then(|key| key.holders.first()).copied().unwrap_or(home);
         let new_home = self.move_home(home, creator);
         if new_home == creator {
@@ -73,24 +73,7 @@ impl Connection {
                 .await
                 .unwrap_or_else(|error| tracing::warn!("a session key stays until the logout: {error}"));
         }
-        self.create_preferring(new_home, inputs, creation).await
-    }
-
-    /// Returns whether a session key is on the member that gets new session keys.
-    pub(crate) fn is_at_home(&self, key: &Key) -> bool {
-        key.holders.contains(&self.session_home())
-    }
-
-    async fn create_preferring(
-        &mut self,
-        member: usize,
-        inputs: &[&Key],
-        creation: Creation<'_>,
-    ) -> Result<Vec<Key>, Error> {
-        // Failover first tries the members on which a request's keys were last seen. So a made-up key that was last
-        // seen on `member` puts that member first. The key has no identity, and is therefore not sent with the request.
-        let preference = Key::new(KeyHandle(0), None, member);
-        self.create_from(&[inputs, &[&preference]].concat(), creation).await
+        self.create_from(inputs, creation, Some(new_home)).await
     }
 
     /// Moves the home unless another connection has moved it first, and returns where it is now.

@@ -6,7 +6,6 @@
 
 use crate::Error;
 use crate::input_error::{Direction, InputError};
-use protocol::Refusal;
 use protocol::cipher::{CipherMechanism, MAX_DATA, MAX_MORE_DATA};
 
 /// The most bytes in a call's first request if the data is padded.
@@ -43,7 +42,7 @@ pub(super) struct BlockCipher {
 pub(super) enum Position {
     /// The first request. The HSM checks AWS's limit on the length of a call against this request.
     First,
-    /// A later request, which is exempt from that limit and may be longer. It needs protocol version 12.
+    /// A later request, which is exempt from that limit and may be longer.
     More,
 }
 
@@ -143,26 +142,17 @@ impl BlockCipher {
         let mut output = Vec::with_capacity(blocks.len().saturating_add(self.mechanism.block()));
         let first_len = if self.padding == Padding::Pkcs7 { MAX_FIRST_PADDED } else { MAX_DATA };
         let mut position = Position::First;
-        let mut next_position = Position::More;
         let mut rest = blocks;
 
         while !rest.is_empty() {
             let length = if position == Position::First { first_len } else { MAX_MORE_DATA };
             let (chunk, after) = rest.split_at(length.min(rest.len()));
-            match transform(self.mechanism.clone(), chunk, position) {
-                // The HSM is too old for `More`. Send this data again, and all that follows, as `First` requests.
-                Err(Error::Refused(Refusal::OlderRelease)) if position == Position::More => {
-                    next_position = Position::First;
-                }
-                transformed => {
-                    let transformed = transformed?;
-                    let ciphertext = if self.direction == Direction::Encrypt { &transformed } else { chunk };
-                    advance(&mut self.mechanism, ciphertext);
-                    output.extend(transformed);
-                    rest = after;
-                }
-            }
-            position = next_position;
+            let transformed = transform(self.mechanism.clone(), chunk, position)?;
+            let ciphertext = if self.direction == Direction::Encrypt { &transformed } else { chunk };
+            advance(&mut self.mechanism, ciphertext);
+            output.extend(transformed);
+            rest = after;
+            position = Position::More;
         }
 
         Ok(output)
@@ -198,9 +188,7 @@ fn unpad(mut block: Vec<u8>) -> Option<Vec<u8>> {
 mod tests {
     use std::cell::RefCell;
 
-    use super::{
-        BlockCipher, CipherMechanism, Direction, Error, MAX_DATA, MAX_MORE_DATA, Padding, Position, Refusal,
-    };
+    use super::{BlockCipher, CipherMechanism, Direction, Error, MAX_DATA, MAX_MORE_DATA, Padding, Position};
 
     const ECB: CipherMechanism = CipherMechanism::AesEcb;
     const CBC: CipherMechanism = CipherMechanism::AesCbc([0; 16]);
@@ -273,23 +261,16 @@ mod tests {
     }
 
     #[test]
-    fn requests_after_the_first_are_longer_unless_the_hsm_is_too_old() {
+    fn requests_after_the_first_are_longer() {
         let data = vec![7; MAX_DATA + MAX_MORE_DATA + 16];
-        let lengths = |is_old: bool| {
-            let lengths = RefCell::new(Vec::new());
-            let transform = |_, blocks: &[u8], position| {
-                if is_old && position == Position::More {
-                    return Err(Error::Refused(Refusal::OlderRelease));
-                }
-                lengths.borrow_mut().push(blocks.len());
-                Ok(blocks.to_vec())
-            };
-            let output = BlockCipher::new(CBC, Padding::None, Direction::Encrypt).update(&data, &transform);
-            assert_eq!(output.unwrap(), data);
-            lengths.into_inner()
+        let lengths = RefCell::new(Vec::new());
+        let transform = |_, blocks: &[u8], _| {
+            lengths.borrow_mut().push(blocks.len());
+            Ok(blocks.to_vec())
         };
-        assert_eq!(lengths(false), [MAX_DATA, MAX_MORE_DATA, 16]);
-        assert_eq!(lengths(true), [MAX_DATA, MAX_DATA, MAX_DATA, MAX_DATA, data.len() % MAX_DATA]);
+        let output = BlockCipher::new(CBC, Padding::None, Direction::Encrypt).update(&data, &transform);
+        assert_eq!(output.unwrap(), data);
+        assert_eq!(lengths.into_inner(), [MAX_DATA, MAX_MORE_DATA, 16]);
     }
 
     #[test]

@@ -3,10 +3,10 @@
 use super::blocks::Position;
 use crate::input_error::Direction;
 use crate::{Client, Error, Key};
-use crypto::sealing::{OneTimeKey, Recipient};
+use crypto::sealing::OneTimeKey;
+use protocol::SecretBytes;
 use protocol::cipher::{CipherMechanism, Decrypt, DecryptMore, Encrypt, EncryptMore};
 use protocol::wrap::WrappedBytes;
-use protocol::{Refusal, SecretBytes};
 
 impl Client {
     /// Encrypts or decrypts `data` in one request. Only the bytes are returned, so this does not suit AES-GCM, for
@@ -53,19 +53,9 @@ impl Client {
         mechanism: &CipherMechanism,
         encrypted: &WrappedBytes,
     ) -> Result<Vec<u8>, Error> {
-        let send = |recipient: &[u8]| {
-            self.send(&[key], decrypt_request(key, mechanism.clone(), encrypted.clone(), recipient))
-        };
         let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
-        let plaintext = match send(one_time_key.expose()) {
-            // HSMs before protocol version 9 seal only for a public key.
-            Err(Error::Refused(Refusal::OlderRelease)) => {
-                let recipient = Recipient::new().map_err(|_| Error::Random)?;
-                recipient.open(&send(recipient.public_key())?).map(|data| data.expose().to_vec())
-            }
-            sealed => one_time_key.open(sealed?),
-        };
-        plaintext.map_err(|_| Error::BadResponse)
+        let request = decrypt_request(key, mechanism.clone(), encrypted.clone(), one_time_key.expose());
+        one_time_key.open(self.send(&[key], request)?).map_err(|_| Error::BadResponse)
     }
 }
 

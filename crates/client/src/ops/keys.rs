@@ -113,11 +113,7 @@ impl Client {
     ///
     /// Fails if no HSM has the key.
     pub fn key_templates(&self, key: &Key) -> Result<KeyTemplates, Error> {
-        match self.send(&[key], ReadKeyTemplates { handle: key.handle }) {
-            // An HSM that does not know the request holds no key with templates.
-            Err(Error::Refused(Refusal::OlderRelease)) => Ok(KeyTemplates::default()),
-            templates => templates,
-        }
+        self.send(&[key], ReadKeyTemplates { handle: key.handle })
     }
 
     /// Reads a public key as a SubjectPublicKeyInfo in DER.
@@ -147,7 +143,7 @@ impl Client {
         self.run(async |connection| connection.delete(key).await)
     }
 
-    /// Fills a buffer with random bytes from an HSM, or from this machine if the HSMs are too old to provide them.
+    /// Fills a buffer with random bytes from an HSM.
     ///
     /// # Errors
     ///
@@ -155,16 +151,11 @@ impl Client {
     pub fn random(&self, buffer: &mut [u8]) -> Result<(), Error> {
         for chunk in buffer.chunks_mut(MAX_RANDOM as usize) {
             let bytes = u32::try_from(chunk.len()).unwrap_or(MAX_RANDOM);
-            match self.send(&[], GenerateRandom { bytes }) {
-                Ok(RandomBytes(random)) if random.expose().len() == chunk.len() => {
-                    chunk.copy_from_slice(random.expose());
-                }
-                Ok(_) => return Err(Error::BadResponse),
-                Err(Error::Refused(Refusal::OlderRelease)) => {
-                    aws_lc_rs::rand::fill(chunk).map_err(|_| Error::Random)?;
-                }
-                Err(error) => return Err(error),
+            let RandomBytes(random) = self.send(&[], GenerateRandom { bytes })?;
+            if random.expose().len() != chunk.len() {
+                return Err(Error::BadResponse);
             }
+            chunk.copy_from_slice(random.expose());
         }
         Ok(())
     }

@@ -1,8 +1,8 @@
 //! Typed key operations: signatures, MACs, encryption, wrapping, derivation, import and random numbers.
 //!
 //! The operations are methods of [`Client`](crate::Client), and this module has their types. The operations do
-//! everything between an application's data and an HSM's request: hashing, signature encodings, chaining, padding, and
-//! the fallbacks for HSMs of earlier releases. A front end, such as the PKCS #11 library, only maps its own names to
+//! everything between an application's data and an HSM's request: hashing, signature encodings, chaining and padding.
+//! A front end, such as the PKCS #11 library, only maps its own names to
 //! these types.
 //!
 //! | to | call |

@@ -18,7 +18,6 @@ use crate::idempotency::CommittedOperation;
 use crate::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
-use protocol::release::FIRST;
 use protocol::user::UserType;
 
 /// A version of a key that another HSM offers. `K` is the form of the key itself, such as a [`CopiedKey`].
@@ -69,26 +68,6 @@ impl<K> OfferedKey<K> {
     /// Returns the earlier versions and the current version.
     pub(super) fn all_versions(&self) -> impl Iterator<Item = Version> {
         self.past.earlier_versions().chain([self.version])
-    }
-}
-
-impl OfferedKey<CopiedKey> {
-    /// Returns the first protocol version whose HSMs can decode the whole offer.
-    #[must_use]
-    pub fn since(&self) -> u16 {
-        let key = self.key.as_ref().and_then(CopiedKey::since);
-        let reply = self.performed.as_ref().map(|performed| performed.reply.since());
-        key.max(reply).unwrap_or(FIRST)
-    }
-
-    /// Converts the offer for an HSM with this protocol version. Returns `None` if that HSM cannot hold the key.
-    ///
-    /// If that HSM cannot decode the reply in `performed`, the operation is left out. The HSM then still gets the key,
-    /// but cannot repeat the reply to a client that retries.
-    #[must_use]
-    pub fn as_known_to(self, version: u16) -> Option<Self> {
-        let performed = self.performed.filter(|performed| performed.reply.since() <= version);
-        Some(Self { performed, ..self }).filter(|offered| offered.since() <= version)
     }
 }
 

@@ -168,16 +168,7 @@ impl Injector {
     }
 
     fn inject(&self, fault: &FaultSpec, id: Option<FaultId>) -> Result<(), InjectError> {
-        match (self.send(FaultRequest::Inject(fault.to_string(), id)), fault.what.condition()) {
-            // A daemon of an earlier release does not understand the request. It supports only the faults that set a
-            // lasting condition, such as `is down`, and takes them in another request.
-            (Err(InjectError::Control(directory, error)), Some(condition))
-                if error.kind() == io::ErrorKind::InvalidData =>
-            {
-                send_control::<bool>(&directory, &ControlRequest::SetCondition(condition)).map(drop)
-            }
-            (sent, _) => sent.map(drop),
-        }
+        self.send(FaultRequest::Inject(fault.to_string(), id)).map(drop)
     }
 
     fn send(&self, request: FaultRequest) -> Result<Vec<FaultId>, InjectError> {

@@ -62,16 +62,6 @@ impl FaultKind {
     pub fn removes_data(&self) -> bool {
         matches!(self, Self::Lacks(_))
     }
-
-    /// Returns the condition that the HSM is in afterwards, if the fault sets one.
-    #[must_use]
-    pub fn condition(&self) -> Option<Condition> {
-        match self {
-            Self::Condition(condition) => Some(*condition),
-            Self::Door(ConnectionFault::Open) => Some(Condition::Up),
-            Self::Door(_) | Self::Fault(..) | Self::Restarts | Self::Lacks(_) | Self::ClockAhead(_) => None,
-        }
-    }
 }
 
 impl fmt::Display for FaultSpec {

@@ -15,10 +15,6 @@ use protocol::key::KeyHandle;
 use protocol::message::Resource;
 use protocol::stored_certificate::CertificateId;
 
-/// The protocol version that a member states in its hello, so that it is not taken for a client. No client ever has
-/// this version.
-pub(crate) const PEER: u16 = 0x8001;
-
 /// A caller's claim to be a member, with its signature.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Proof {
@@ -58,8 +54,8 @@ pub(super) enum PeerRequest {
     Bucket(u32, Vec<Deletion>),
     /// Requests keys.
     Keys(Vec<KeyHandle>),
-    /// Requests the versions of all stored certificates. Earlier releases do not know this request, so it goes only to
-    /// a member that has listed an extra bucket for certificates.
+    /// Requests the versions of all stored certificates. It goes only to a member that has listed the extra
+    /// bucket for certificates.
     Certificates,
     /// Requests one certificate.
     Certificate(CertificateId),

@@ -48,7 +48,6 @@ use wire::Limits;
 
 pub(crate) use serve::{admit_peer, serve_peer};
 
-pub(crate) use message::PEER;
 pub(crate) use schedule::replicate;
 
 /// The HSM on this side of an exchange.

@@ -18,7 +18,7 @@ use super::PeerGroup;
 use super::Replica;
 use super::blocked::{BlockedKeys, Obstacle};
 use super::membership::EXPORTER;
-use super::message::{PEER, PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
+use super::message::{PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
 use super::view::{BUCKETS, Digest, View};
 use crate::engine::reservations::ChangeWatch;
 use hsm::{CopiedKey, CopiedObject, Hsm, OfferedKey, Version, VersionOrder};
@@ -121,7 +121,7 @@ pub(super) async fn exchange(
 ) -> Result<Option<ExchangeOutcome>, ExchangeError> {
     let address = Address::Named(member.hostname.clone(), member.port);
     let tls = Arc::clone(&group.membership.tls);
-    let link = Link::open_as(PEER, &address, tls, &replica.limits).await?;
+    let link = Link::open_as_member(&address, tls, &replica.limits).await?;
     let mut exchange =
         Exchange { group, replica, link: Some(link), peer: member.node_id, has_deferred: false };
     exchange.restore_deletions().await?;

@@ -2,7 +2,6 @@
 //! reveals nothing to a caller that has not proved to be a member of this cluster.
 
 use std::io;
-use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -18,9 +17,7 @@ use super::{PeerGroup, pull};
 use hsm::{CopiedObject, Hsm, Version};
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
-use protocol::release::SECOND;
 use wire::frame::{self, Frames, MAX_CALL, MAX_HELLO, MessageError};
-use wire::link::{Address, Link};
 
 type Connection = Frames<TlsStream<TcpStream>>;
 
@@ -114,7 +111,7 @@ impl PeerGroup {
             }
             PeerRequest::Keys(mut handles) => {
                 handles.retain(|handle| !reserved.contains(&Resource::Key(*handle)));
-                self.keys(&hsm, &handles, caller, replica).await
+                self.keys(&hsm, &handles, replica).await
             }
             PeerRequest::Certificates => {
                 let mut versions = hsm.certificate_versions();
@@ -143,23 +140,9 @@ impl PeerGroup {
     }
 
     /// Returns at most one batch of keys, encrypted for the transfer, and records their export in the audit log.
-    async fn keys(
-        &self,
-        hsm: &Hsm,
-        handles: &[KeyHandle],
-        caller: u32,
-        replica: &Replica,
-    ) -> Option<PeerResponse> {
+    async fn keys(&self, hsm: &Hsm, handles: &[KeyHandle], replica: &Replica) -> Option<PeerResponse> {
         let handles = handles.get(..pull::BATCH.min(handles.len()))?;
-        let mut offered = hsm.offer(handles);
-        // The caller drops the whole batch if it cannot decode one part of it, so leave out whatever is too new for its
-        // protocol version. Every release that replicates knows the second version, so for most batches there is no
-        // need to ask for the caller's version.
-        if offered.iter().any(|offered| offered.since() > SECOND)
-            && let Some(version) = self.version_of(caller, replica).await
-        {
-            offered = offered.into_iter().filter_map(|offered| offered.as_known_to(version)).collect();
-        }
+        let offered = hsm.offer(handles);
         let exported = offered.iter().filter(|offered| offered.key.is_some());
         let exported: Vec<_> = exported.map(|offered| offered.handle).collect();
         let masked = replica.worker.with_vault(move |vault| {
@@ -169,17 +152,6 @@ impl PeerGroup {
         let masked = masked.await?.ok()?;
         replica.engine.transact(move |hsm, now| Ok(hsm.offered(&exported, now))).await.ok()?;
         Some(PeerResponse::Keys(masked))
-    }
-
-    /// Returns a member's protocol version. A member that calls for an exchange states only the fixed version `PEER`,
-    /// so this function connects to the member as a client would.
-    async fn version_of(&self, node_id: u32, replica: &Replica) -> Option<u16> {
-        let member = self.membership.others.iter().find(|member| member.node_id == node_id)?;
-        let address = Address::Named(member.hostname.clone(), member.port);
-        let link = Link::open(&address, Arc::clone(&self.membership.tls), &replica.limits).await.ok()?;
-        let version = link.version();
-        link.close(&replica.limits).await;
-        Some(version)
     }
 }
 

@@ -36,7 +36,7 @@ impl View {
             hsm.versions().map(|(handle, version)| ((bucket_of(handle), handle), version)).collect();
         let in_bucket = |number| versions.range((number, KeyHandle(0))..=(number, KeyHandle(u32::MAX)));
         let mut buckets: Vec<Digest> = (0..BUCKETS).map(|number| digest(in_bucket(number))).collect();
-        // If the HSM stores certificates, they have one more bucket, which earlier releases ignore.
+        // If the HSM stores certificates, they have one more bucket.
         let certificates = hsm.certificate_versions();
         buckets.extend((!certificates.is_empty()).then(|| digest(certificates.iter())));
         Self { root: digest(buckets.iter()), number, buckets, versions, hsm }

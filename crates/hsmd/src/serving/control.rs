@@ -12,7 +12,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
-use super::condition::Condition;
 use super::daemon::{Daemon, DaemonInfo};
 use super::fault_request::{self, FaultRequest};
 use super::shared::Shared;
@@ -36,9 +35,9 @@ pub enum ControlRequest {
     /// Removes an exported segment from the audit log, given the segment's start and end. The response is a
     /// `Result<(), String>`.
     Prune(AuditHead, AuditHead),
-    /// Sets a lasting fault. `hsmd fault` of earlier releases sends this request. The response is `true`, once the
-    /// fault is in effect.
-    SetCondition(Condition),
+    /// No program sends this request. It keeps the positions of the later ones, so that `hsmd stop` can stop a daemon
+    /// that was started before an upgrade.
+    Unused,
     /// Injects or queries faults. The response is a `Result<Vec<FaultId>, String>`.
     Fault(FaultRequest),
     /// Reloads the list of members from the settings. The response is a `Result<(), String>`.
@@ -109,12 +108,7 @@ async fn handle(
         ControlRequest::Unlock(user) => {
             encode(&engine.transact(move |hsm, now| hsm.unlock(&user, now)).await)
         }
-        ControlRequest::SetCondition(condition) => {
-            let gate = hsm.upgrade()?.gate.clone();
-            gate.set_condition(condition, None).await;
-            tracing::info!(?condition, "fault injected");
-            encode(&true)
-        }
+        ControlRequest::Unused => None,
         ControlRequest::Fault(request) => {
             if let FaultRequest::Inject(fault, _) = &request {
                 tracing::info!(fault, "fault injected");

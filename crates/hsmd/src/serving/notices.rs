@@ -7,25 +7,16 @@ use crate::engine::Engine;
 use protocol::Reply;
 use protocol::device::Member;
 use protocol::message::{Notice, Response};
-use protocol::release::TWELFTH;
 use wire::frame::{self, MessageError};
 
-/// The list of members that was last sent on one connection. `None` if the client has not asked for the list, or cannot
-/// read notices.
+/// The list of members that was last sent on one connection. `None` if the client has not asked for the list.
 #[derive(Default)]
 pub(super) struct ListedMembers(Option<Vec<Member>>);
 
 impl ListedMembers {
-    /// Encodes a response for a client of this protocol version, with a notice if the client's list of members is out
-    /// of date.
-    pub(super) fn encode(
-        &mut self,
-        response: &Response,
-        version: u16,
-        engine: &Engine,
-    ) -> Result<Bytes, MessageError> {
-        // Clients can read notices from the twelfth protocol version on.
-        if let (Ok(Some(Reply::ListMembers(members))), TWELFTH..) = (response, version) {
+    /// Encodes a response, and adds a notice if the client's list of members is out of date.
+    pub(super) fn encode(&mut self, response: &Response, engine: &Engine) -> Result<Bytes, MessageError> {
+        if let Ok(Some(Reply::ListMembers(members))) = response {
             self.0 = Some(members.clone());
         }
         if self.0.as_ref().is_some_and(|listed| **listed != *engine.members()) {

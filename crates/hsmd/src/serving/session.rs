@@ -28,10 +28,9 @@ use crate::faults::damage;
 use crate::faults::fault::Fault;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
-use protocol::message::{Call, Hello, Reservation, Response, Round, Terms, VERSION, Welcome};
-use protocol::release::{FIRST, NINTH, TENTH, as_known_to};
+use protocol::message::{Call, Hello, MEMBER, Reservation, Response, Round, Terms, VERSION, Welcome};
 use protocol::search::KeyRef;
-use protocol::{ClusterType, Effect, Refusal, Reply, Request};
+use protocol::{Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
 
 /// The reason why the HSM closed a connection.
@@ -49,7 +48,7 @@ pub(super) enum SessionError {
     Idle(Duration),
     #[error("there are too many connections without a login")]
     Evicted,
-    #[error("the client speaks protocol version {0}")]
+    #[error("the client speaks protocol version {0}, this HSM {VERSION}; upgrade the older one")]
     Version(u16),
     #[error("it claims to be a member of this cluster and is not")]
     NotAMember,
@@ -66,8 +65,7 @@ pub(super) enum SessionError {
 /// The sender of a hello.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Caller {
-    /// A client, with its protocol version.
-    Client(u16),
+    Client,
     /// Another HSM that claims to be a member of the cluster.
     Member,
 }
@@ -76,8 +74,6 @@ enum Caller {
 #[derive(Clone, Copy)]
 struct Client {
     session: SessionId,
-    /// The client's protocol version.
-    version: u16,
     /// Whether the client presented a trusted certificate in the handshake.
     has_certificate: bool,
 }
@@ -112,10 +108,10 @@ pub(super) async fn serve(
         () = evicted.cancelled() => return Err(SessionError::Evicted),
     };
 
-    let Caller::Client(version) = caller else {
+    if caller == Caller::Member {
         let served = hang_up.run_until_cancelled(serve_member(&mut frames, tracked, shared, stop));
         return served.await.unwrap_or(Ok(()));
-    };
+    }
 
     let Some(session) = shared.engine.open(client_address).await else { return Ok(()) };
     let mutual_tls = shared.engine.trusted_clients();
@@ -124,7 +120,7 @@ pub(super) async fn serve(
         () = hang_up.cancelled() => Ok(()),
         () = mutual_tls.enforced(), if is_anonymous => Err(SessionError::NoCertificate),
         () = evicted.cancelled() => Err(SessionError::Evicted),
-        served = serve_calls(&mut frames, tracked, shared, Client { session, version, has_certificate }, stop) => served,
+        served = serve_calls(&mut frames, tracked, shared, Client { session, has_certificate }, stop) => served,
     };
     // A client takes the end of the stream as proof that its login has ended, so the session is closed first.
     shared.engine.close(session).await;
@@ -164,10 +160,8 @@ async fn serve_member(
     }
 }
 
-/// Reads the hello, and sends the welcome. `FIRST`, `NINTH` and `TENTH` are protocol versions, and `VERSION` is the
-/// newest. Another member of the cluster sends `replication::PEER` in place of a version.
-///
-/// A client of an unknown version also gets a welcome before this function fails, so that it learns the HSM's version.
+/// Reads the hello, and sends the welcome. A caller with another protocol version also gets a welcome before this
+/// function fails, so that it learns the HSM's version.
 async fn exchange_hello(
     frames: &mut Frames<TlsStream<TcpStream>>,
     shared: &Shared,
@@ -176,28 +170,17 @@ async fn exchange_hello(
     let hello = timeout(shared.limits.hello, frames.next()).await.map_err(|_| SessionError::NoHello)?;
     let hello: Hello = frame::decode(&hello.ok_or(SessionError::HungUp)??)?;
 
-    let version = match hello.version {
-        // `PEER` is version 1 with the bit that marks a member. The welcome has the version without that bit.
-        replication::PEER => FIRST,
-        version @ FIRST..VERSION => version,
-        _ => VERSION,
-    };
-    let welcome = Welcome { version, hsm_id: shared.hsm_id.clone() };
-    let cluster_type = shared.engine.cluster_type();
-    // Versions 9 and 10 each append a value to the welcome. A client gets only the values that it can read.
-    let welcome = match hello.version {
-        TENTH..=VERSION => frame::encode(&(welcome, cluster_type, Some(shared.part.cluster_id())))?,
-        NINTH if cluster_type != ClusterType::Unrestricted => frame::encode(&(welcome, cluster_type))?,
-        _ => frame::encode(&welcome)?,
-    };
-    frames.send(welcome).await?;
-
-    frames.set_limit(MAX_CALL);
-    match hello.version {
-        FIRST..=VERSION => Ok(Caller::Client(version)),
-        replication::PEER => Ok(Caller::Member),
-        other => Err(SessionError::Version(other)),
+    let welcome = Welcome { version: VERSION, hsm_id: shared.hsm_id.clone() };
+    let version = hello.version & !MEMBER;
+    if version != VERSION {
+        frames.send(frame::encode(&welcome)?).await?;
+        return Err(SessionError::Version(version));
     }
+
+    let cluster = (shared.engine.cluster_type(), shared.part.cluster_id());
+    frames.send(frame::encode(&(welcome, Some(cluster)))?).await?;
+    frames.set_limit(MAX_CALL);
+    Ok(if hello.version == VERSION { Caller::Client } else { Caller::Member })
 }
 
 /// Responds to a client's calls, one at a time, until the connection ends or the HSM stops.
@@ -205,7 +188,7 @@ async fn serve_calls(
     frames: &mut Frames<TlsStream<TcpStream>>,
     tracked: &mut TrackedConnection,
     shared: &Shared,
-    Client { session, version, has_certificate }: Client,
+    Client { session, has_certificate }: Client,
     stop: &CancellationToken,
 ) -> Result<(), SessionError> {
     // The more passwords the HSM has recently hashed for this connection, the longer the connection waits in the queue
@@ -231,9 +214,6 @@ async fn serve_calls(
             return Err(frame::MessageError.into());
         }
         let name = call.request.name();
-        // Some clients of version 2 announce version 1. A client that sends a request supports at least the version
-        // that added the request.
-        let version = version.max(call.request.since());
 
         tracked.set_stage(Stage::Calling);
         let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
@@ -256,8 +236,7 @@ async fn serve_calls(
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
-        // `as_known_to` replaces or leaves out what a client of this version could not read.
-        let response = listed_members.encode(&as_known_to(version, response), version, &shared.engine)?;
+        let response = listed_members.encode(&response, &shared.engine)?;
         // The fault `ClosesBefore` closes the connection before the next request, that is, right after this response.
         // Ask the gate before responding, because the client may react to the response by injecting the next fault.
         let closes_after = fault.is_none() && fault_may_close && shared.gate.closes_after_response();

@@ -13,7 +13,7 @@ use crate::model::bounds::UpTo;
 use crate::model::names::{BackupId, CloudHsmArn, ClusterId, Region, ResourceId, ResourcePolicy};
 use crate::model::policy::{GetResourcePolicyOutput, PolicyInput, PolicyOutput, PutResourcePolicy};
 use crate::model::tag::{
-    EmptyOutput, ListTags, ListTagsOutput, MAX_TAGS, Tag, TagList, TagResource, UntagResource,
+    EmptyOutput, ListTags, ListTagsOutput, MAX_TAGS, TagList, TagResource, UntagResource,
 };
 
 /// AWS's response for a backup without a policy.

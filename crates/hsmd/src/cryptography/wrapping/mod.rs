@@ -9,7 +9,6 @@ pub(crate) use self::rsa::is_temporary_key;
 use super::keys::{self, PlaintextKey};
 use crypto::key_wrap::{self, UnsuitableKeyError};
 pub use crypto::key_wrap::{KeyUnwrapError, KeyWrapError};
-pub use crypto::key_wrap::{NotUnwrapped, NotWrapped};
 use protocol::key::{KeyClass, KeyType};
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
