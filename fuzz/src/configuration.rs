@@ -120,7 +120,7 @@ fn json(text: &str) -> Value {
 
 /// Parses a JSON object, including the keys that the programs ignore.
 fn strict(text: &str) -> Option<Value> {
-    serde_json::from_str(&blanked(text.trim_start_matches('\u{feff}'))).ok().filter(Value::is_object)
+    serde_json::from_str(&blanked(text)).ok().filter(Value::is_object)
 }
 
 /// Splits JSON into strings, whitespace and other tokens.

@@ -6,7 +6,7 @@
 //! offsets in that copy are those of the text itself. A `path` is a list of nested keys, such as `["server", "port"]`.
 //!
 //! jsonc-parser's editable tree (`cst`) is not suitable: it splits a one-line object into several lines, formats a new
-//! key's colon in its own style, cannot copy an entry verbatim, and rejects a byte order mark.
+//! key's colon in its own style, and cannot copy an entry verbatim.
 
 use std::fmt;
 use std::ops::Range;
@@ -20,15 +20,11 @@ use files::config::{ConfigError, blanked};
 
 /// The text of a JSON object. If the text is not an object, edits have no effect.
 pub(super) struct Document {
-    /// The byte order mark that some editors add, or an empty string.
-    byte_order_mark: &'static str,
     text: String,
 }
 
 /// A range of the text, and its replacement.
 struct Edit(Range<usize>, String);
-
-const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 impl Document {
     /// Checks that the text is an editable object. Successful deserialization does not prove that, because serde also
@@ -42,10 +38,7 @@ impl Document {
     }
 
     pub(super) fn new(text: &str) -> Self {
-        match text.strip_prefix(BYTE_ORDER_MARK) {
-            Some(rest) => Self { byte_order_mark: BYTE_ORDER_MARK, text: rest.to_owned() },
-            None => Self { byte_order_mark: "", text: text.to_owned() },
-        }
+        Self { text: text.to_owned() }
     }
 
     /// Sets the value at `path`, and creates any missing objects on the way.
@@ -111,7 +104,7 @@ impl Document {
 
 impl fmt::Display for Document {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.byte_order_mark, self.text)
+        f.write_str(&self.text)
     }
 }
 
@@ -208,7 +201,7 @@ mod tests {
 
     #[test]
     fn a_value_changes_and_nothing_else() {
-        let odd = "\u{feff}{ \"b\" :\t1e2,\r\n  \"a\": {\"x\":\"\\u0031\" , \"y\" : [ ]} }\r\n\n";
+        let odd = "{ \"b\" :\t1e2,\r\n  \"a\": {\"x\":\"\\u0031\" , \"y\" : [ ]} }\r\n\n";
         assert_eq!(set(odd, &["a", "x"], "2"), odd.replace("\"\\u0031\"", "\"2\""));
         assert_eq!(set(odd, &["a", "x"], "1"), odd);
         assert_eq!(set(odd, &["b"], "\"\\ü"), odd.replace("1e2", r#""\"\\ü""#));
@@ -240,7 +233,7 @@ mod tests {
         for text in [r#"{"ignored": "\ude00"}"#, r#"[["a", 1]]"#, ""] {
             assert!(Document::checked(Path::new("x"), text).is_err(), "{text}");
         }
-        assert!(Document::checked(Path::new("x"), "\u{feff}{}").is_ok());
+        assert!(Document::checked(Path::new("x"), "{}").is_ok());
     }
 
     #[test]

@@ -42,7 +42,8 @@ fn creation_command(path: &Path, template: ConfigTemplate) -> String {
 pub(super) struct ConfigFile {
     path: PathBuf,
     text: String,
-    exists: bool,
+    /// The text as it was read, which knows its encoding, or `None` if the file does not exist.
+    original: Option<Text>,
 }
 
 /// The kind of change, which selects the wording of [`Replacement::announcement`].
@@ -76,7 +77,7 @@ impl ConfigFile {
     /// Opens a file that must exist. If it does not, the error suggests creating it from `template`.
     pub(super) fn open(path: PathBuf, template: ConfigTemplate) -> Result<Self, ReplaceError> {
         let file = Self::open_or_create(path, "")?;
-        if !file.exists {
+        if file.original.is_none() {
             return Err(ReplaceError::Missing(file.path, template));
         }
         Ok(file)
@@ -84,17 +85,10 @@ impl ConfigFile {
 
     /// Opens a file. If it does not exist, its text is `initial`, and the replacement will create it.
     pub(super) fn open_or_create(path: PathBuf, initial: &str) -> Result<Self, ReplaceError> {
-        match files::read_or_pipe(&path, limit::CONFIG) {
-            Ok(content) => {
-                // A UTF-8 byte order mark is preserved. Other encodings are converted to UTF-8.
-                let byte_order_mark =
-                    if content.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
-                let text =
-                    format!("{byte_order_mark}{}", &*Text::decode(&content).map_err(unreadable(&path))?);
-                Ok(Self { path, text, exists: true })
-            }
+        match files::read_text_or_pipe(&path, limit::CONFIG) {
+            Ok(original) => Ok(Self { path, text: original.to_owned(), original: Some(original) }),
             Err(AccessError::System(error)) if error.kind() == io::ErrorKind::NotFound => {
-                Ok(Self { path, text: initial.to_owned(), exists: false })
+                Ok(Self { path, text: initial.to_owned(), original: None })
             }
             Err(error) => Err(unreadable(&path)(error).into()),
         }
@@ -110,15 +104,22 @@ impl ConfigFile {
 
     /// Stages the new text, unless the file already has it.
     pub(super) fn replace_with(self, text: &str, change: ChangeKind) -> Result<Replacement, ReplaceError> {
-        let is_unchanged = self.exists && text == self.text;
+        let is_unchanged = self.original.is_some() && text == self.text;
         let staged = if is_unchanged { None } else { Some(self.stage(text)?) };
-        Ok(Replacement { path: self.path, is_new: !self.exists, change, staged, removed: Vec::new() })
+        Ok(Replacement {
+            path: self.path,
+            is_new: self.original.is_none(),
+            change,
+            staged,
+            removed: Vec::new(),
+        })
     }
 
     fn stage(&self, text: &str) -> Result<StagedFile, ReplaceError> {
+        let content = self.original.as_ref().map_or_else(|| text.into(), |original| original.encode(text));
         files::check_not_store(&self.path)
             .and_then(|()| fs::create_dir_all(parent_directory(&self.path)))
-            .and_then(|()| StagedFile::new(&self.path, text.as_bytes(), Readers::Everybody))
+            .and_then(|()| StagedFile::new(&self.path, &content, Readers::Everybody))
             .map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
     }
 }

@@ -1,8 +1,8 @@
-//! Decodes and classifies one line of a script.
+//! Checks and classifies one line of a script.
 
 use zeroize::Zeroizing;
 
-use files::{AccessError, Text};
+use files::AccessError;
 
 /// The result of reading one line of a script.
 pub(super) enum RawLine {
@@ -27,15 +27,15 @@ pub(super) fn is_directive(line: &str) -> bool {
 /// exhausting memory.
 pub(super) const MAX_LINE: usize = 64 * 1024;
 
-/// Decodes a line. The caller passes at most [`MAX_LINE`] + 1 bytes, which is enough to detect an overlong one.
-pub(super) fn decode_line(line: &[u8]) -> RawLine {
-    let text = if line.len() > MAX_LINE {
+/// Checks a line that has been read. Of an overlong line, the caller need only pass enough to exceed [`MAX_LINE`].
+pub(super) fn check_line(line: Zeroizing<String>) -> RawLine {
+    let checked = if line.len() > MAX_LINE {
         Err(AccessError::TooLarge(MAX_LINE as u64))
     } else {
-        Text::from_utf8(line)
+        files::valid_line(&line)
     };
-    match text {
-        Ok(text) => RawLine::Line(text.into()),
-        Err(reason) => RawLine::Rejected(Zeroizing::new(String::from_utf8_lossy(line).into_owned()), reason),
+    match checked {
+        Ok(text) => RawLine::Line(text.to_owned()),
+        Err(reason) => RawLine::Rejected(line, reason),
     }
 }

@@ -30,7 +30,6 @@ mod stream;
 mod terminal;
 mod tty;
 mod tty_modes;
-mod utf8;
 mod verbosity;
 
 use std::rc::Rc;

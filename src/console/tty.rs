@@ -22,8 +22,8 @@ use zeroize::Zeroizing;
 use super::brackets::{self, PasteFilter};
 use super::signal_listener::handle_pending_signals;
 use super::tty_modes::TtyPhase;
-use super::utf8::Utf8Decoder;
 use super::{Screen, no_echo};
+use files::Decoder;
 
 /// The terminal, held from the first call of [`enter`](Self::enter) to the end of the program.
 ///
@@ -39,7 +39,7 @@ pub(super) struct Tty {
     wants_brackets: AtomicBool,
     /// Set while the terminal has been told to mark pastes.
     has_brackets: AtomicBool,
-    utf8: Mutex<Utf8Decoder>,
+    decoder: Mutex<Decoder>,
     phase: Mutex<TtyPhase>,
     /// Set by the handler of SIGCONT.
     continued: Arc<AtomicBool>,
@@ -66,7 +66,7 @@ impl Tty {
             filter: Mutex::default(),
             wants_brackets: AtomicBool::new(false),
             has_brackets: AtomicBool::new(false),
-            utf8: Mutex::default(),
+            decoder: Mutex::new(Decoder::for_terminal()),
             phase: Mutex::new(TtyPhase::Starting),
             continued,
             interrupted: AtomicBool::new(false),
@@ -239,8 +239,8 @@ impl Tty {
             match rustix::io::read(&self.input, bytes.as_mut_slice()) {
                 Ok(0) => return false,
                 Ok(count) => {
-                    let mut utf8 = self.utf8.lock().unwrap_or_else(PoisonError::into_inner);
-                    self.filter().push(utf8.decode(bytes.get(..count).unwrap_or_default()).as_bytes(), into);
+                    let mut decoder = self.decoder.lock().unwrap_or_else(PoisonError::into_inner);
+                    self.filter().push(decoder.push(bytes.get(..count).unwrap_or_default()).as_bytes(), into);
                     return true;
                 }
                 Err(Errno::INTR) => {}

@@ -49,7 +49,7 @@ impl ShownFile {
         let words = text.split(|character| !is_encoded(character));
         let is_random = |word: &&str| word.len() >= MIN_RANDOM_LENGTH;
         let random = words.filter(is_random).map(str::to_owned).collect();
-        let lines = text.split(['\n', '\r']).filter(|line| !line.is_empty());
+        let lines = files::lines(text).filter(|line| !line.is_empty());
         Ok(Self { text: lines.flat_map(|line| [line, "\n"]).collect(), random })
     }
 }

@@ -115,7 +115,7 @@ impl Testbed {
     pub fn set_up(&self, text: &str) -> Result<(), TestbedError> {
         // This is the session that the last line has left open for the next line to share, if any.
         let mut open = None;
-        let mut lines = (1..).zip(text.lines().flat_map(|line| line.split('\r')).map(str::trim));
+        let mut lines = (1..).zip(files::lines(text).map(str::trim));
         let done = lines.try_for_each(|(number, line)| {
             self.run_file_line(line, &mut open).map_err(|error| error.at(format!("line {number}")))
         });

@@ -75,7 +75,7 @@ impl ClusterPlan {
     /// number of HSMs and their type. A directive without a type leaves the plan's type as it is.
     #[must_use]
     pub fn as_stated_in(self, text: &str) -> Self {
-        let stated = text.split(['\n', '\r']).find_map(|line| {
+        let stated = files::lines(text).find_map(|line| {
             let Directive::Cluster(nodes, kind) = Directive::in_line(line)? else { return None };
             Some((nodes, kind))
         });

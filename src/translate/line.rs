@@ -87,7 +87,7 @@ impl Line {
 /// Quotes text as one word, for a shell or for `cloudhsm-cli`.
 pub(super) fn quoted(text: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&byte);
-    if text.bytes().all(is_plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+    if text.bytes().all(is_plain) { text.to_owned() } else { files::single_quoted(text) }
 }
 
 /// Puts a backslash before each of the `special` characters.

@@ -7,11 +7,13 @@
 
 mod access_log;
 pub mod config;
+mod decoder;
 mod descriptor;
 mod json;
 pub mod limit;
-mod line;
+mod lines;
 mod old_copy;
+mod password_line;
 mod pem;
 mod pipe;
 mod quoting;
@@ -35,20 +37,22 @@ use rustix::io::Errno;
 use rustix::process::geteuid;
 
 pub use access_log::{AccessLog, Accesses};
+pub use decoder::{Decoder, decode_line, decode_lossily, valid_line};
 pub use descriptor::accept_only_inherited_descriptors;
 pub use json::json_error;
-pub use line::read_line;
+pub use lines::{lines, lines_with_endings, with_line_feeds};
 pub use old_copy::{keep_copy, keep_copy_before_write};
+pub use password_line::read_line;
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
-pub use quoting::shell_argument;
+pub use quoting::{shell_argument, single_quoted};
 pub use replace::{StagedFile, replace, replace_report};
 pub use scratch::{Protection, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
 pub use store::{check_not_store, is_store};
-pub use stream::Utf8Reader;
+pub use stream::TextReader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use update_lock::UpdateLock;
 pub use warning::{

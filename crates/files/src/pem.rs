@@ -127,7 +127,7 @@ impl Boundary<'_> {
 fn boundaries(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Boundary<'_>> {
     let mut found = Vec::new();
     let mut line_start = 0;
-    for (line, content) in (1..).zip(text.split_inclusive(['\n', '\r'])) {
+    for (line, content) in (1..).zip(text.split_inclusive('\n')) {
         let mut column = 0;
         for piece in content.split('-') {
             let keyword = [BEGIN, END].into_iter().find(|keyword| piece.starts_with(keyword));
@@ -148,7 +148,7 @@ fn boundaries(text: &str, is_wanted: fn(&str) -> bool) -> Vec<Boundary<'_>> {
 
 /// Decodes the text between two boundaries, by restoring the layout that the crate `pem` expects.
 fn decode(label: &str, body: &str) -> Option<Pem> {
-    let lines = || body.trim_matches('-').split(['\n', '\r']);
+    let lines = || body.trim_matches('-').lines();
     // Allocate more than enough at once: a growing string would leave copies of a private key in freed memory.
     let mut text = Zeroizing::new(String::with_capacity(2 * (body.len() + label.len()) + 64));
     text.extend(["-----BEGIN ", label, "-----\n"]);
@@ -168,21 +168,19 @@ fn decode(label: &str, body: &str) -> Option<Pem> {
 
 /// Returns the ASCII text of a PEM file, with each line trimmed.
 ///
-/// PEM is ASCII, so everything else can be dropped: byte order marks (also between concatenated files), the zero bytes
-/// of UTF-16, and comments in any encoding.
+/// PEM is ASCII, so everything else can be dropped, such as a comment in any encoding.
 #[must_use]
 pub fn pem_lines(content: &[u8]) -> Zeroizing<String> {
-    let to_ascii = |byte: &u8| match byte {
-        // The last byte of a non-breaking space, in any encoding.
-        0xa0 => Some(' '),
-        0 | 0x80.. => None,
-        _ => Some(char::from(*byte)),
+    let to_ascii = |character| match character {
+        '\u{a0}' => Some(' '),
+        '\0' | '\u{80}'.. => None,
+        _ => Some(character),
     };
     // Allocate once: a growing string would leave copies of a private key in freed memory.
     let mut ascii = Zeroizing::new(String::with_capacity(content.len()));
-    ascii.extend(content.iter().filter_map(to_ascii));
+    ascii.extend(crate::decode_lossily(content).chars().filter_map(to_ascii));
     let mut lines = Zeroizing::new(String::with_capacity(ascii.len().saturating_add(1)));
-    for line in ascii.lines() {
+    for line in crate::lines(&ascii) {
         lines.push_str(line.trim());
         lines.push('\n');
     }

@@ -1,4 +1,4 @@
-//! Quotes the paths in advised shell commands.
+//! Quotes words for a shell.
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -10,4 +10,10 @@ pub fn shell_argument(path: impl AsRef<Path>) -> String {
     let path = if path.starts_with('-') { format!("./{path}").into() } else { path };
     // Only a NUL cannot be quoted, and no path has one.
     shlex::try_quote(&path).map_or_else(|_| path.to_string(), Cow::into_owned)
+}
+
+/// Encloses text in single quotation marks, so that a shell or `cloudhsm-cli` reads it as one word.
+#[must_use]
+pub fn single_quoted(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
 }

@@ -1,59 +1,60 @@
 //! Decodes a stream of command lines, from a file, a pipe or a terminal.
 
-use std::io::{Cursor, Error, Read, Result};
+use std::io::{Read, Result};
+use std::mem;
 
 use zeroize::Zeroizing;
 
-use super::text::Encoding;
-use super::{AccessError, limit};
+use super::decoder::Decoder;
 
-/// A reader that converts UTF-16 with a byte order mark to UTF-8, and passes other input through without delay.
-pub struct Utf8Reader<R> {
+/// The most bytes that are read at once.
+const CHUNK: usize = 8 * 1024;
+
+/// A buffered reader of text, which waits for no more than one character. Pass each line to
+/// [`valid_line`](super::valid_line).
+pub struct TextReader<R> {
     source: R,
-    /// The bytes that were read to detect the encoding. The rest comes directly from the source.
-    head: Option<Cursor<Zeroizing<Vec<u8>>>>,
+    decoder: Decoder,
+    bytes: Zeroizing<Vec<u8>>,
+    text: Zeroizing<String>,
+    /// The length of the part of `text` that has been consumed.
+    consumed: usize,
 }
 
-impl<R: Read> Utf8Reader<R> {
-    /// Wraps a source. Nothing is read until the first call of `read`.
+impl<R: Read> TextReader<R> {
+    /// Wraps a source. Nothing is read until the first call of [`fill`](Self::fill).
     pub fn new(source: R) -> Self {
-        Self { source, head: None }
+        let bytes = Zeroizing::new(vec![0; CHUNK]);
+        Self { source, decoder: Decoder::new(), bytes, text: Zeroizing::default(), consumed: 0 }
     }
 
-    /// Reads enough to detect the encoding, and returns those bytes in UTF-8. A stream in UTF-16 is read to its end and
-    /// converted at once. That keeps nobody waiting, because UTF-16 never comes from someone typing at a terminal.
-    fn read_head(&mut self, capacity: usize) -> Result<Zeroizing<Vec<u8>>> {
-        let mut content = Zeroizing::new(vec![0; capacity]);
-        let length = self.source.read(&mut content)?;
-        content.truncate(length);
-        // A single byte of 0xfe or 0xff may be the first half of a UTF-16 byte order mark, so read the second half.
-        if matches!(content.as_slice(), [0xfe | 0xff]) {
-            self.source.by_ref().take(1).read_to_end(&mut content)?;
-        }
-        if Encoding::of(&content) == Encoding::Utf8 {
-            return Ok(content);
-        }
-        self.source.by_ref().take(limit::SCRIPT).read_to_end(&mut content)?;
-        if content.len() as u64 > limit::SCRIPT {
-            return Err(Error::other(AccessError::TooLarge(limit::SCRIPT)));
-        }
-        // Invalid text stays invalid, so that the caller reports it with its line number.
-        Ok(Encoding::of(&content).to_utf8(&content))
+    /// Returns the text that has been read but not consumed.
+    pub fn buffer(&self) -> &str {
+        self.text.get(self.consumed..).unwrap_or_default()
     }
-}
 
-impl<R: Read> Read for Utf8Reader<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
-        let Some(head) = &mut self.head else {
-            let content = self.read_head(buffer.len())?;
-            // Return even an empty result, without reading the source again. A terminal reports the end of input only
-            // once, so a second read would wait for more.
-            return self.head.insert(Cursor::new(content)).read(buffer);
-        };
-        match head.read(buffer)? {
-            0 => self.source.read(buffer),
-            length => Ok(length),
+    /// Removes this many bytes from the beginning of the buffer.
+    pub fn consume(&mut self, length: usize) {
+        self.consumed = self.consumed.saturating_add(length);
+    }
+
+    /// Reads until the buffer has text, or the input ends.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the source cannot be read.
+    pub fn fill(&mut self) -> Result<()> {
+        while self.buffer().is_empty() {
+            let length = self.source.read(&mut self.bytes)?;
+            self.consumed = 0;
+            if length == 0 {
+                // A terminal can supply more after the end of input, and a finished decoder cannot be used again.
+                self.text = mem::replace(&mut self.decoder, Decoder::new()).finish(&[]);
+                break;
+            }
+            self.text = self.decoder.push(self.bytes.get(..length).unwrap_or_default());
         }
+        Ok(())
     }
 }
 
@@ -61,7 +62,7 @@ impl<R: Read> Read for Utf8Reader<R> {
 mod tests {
     use std::io::{Read, Result};
 
-    use super::Utf8Reader;
+    use super::TextReader;
 
     /// A reader that returns one piece for each call.
     struct Pieces(Vec<Vec<u8>>);
@@ -77,28 +78,38 @@ mod tests {
         }
     }
 
+    /// Returns the text of each call of `fill`.
+    fn fills(pieces: Vec<Vec<u8>>) -> Vec<String> {
+        let mut reader = TextReader::new(Pieces(pieces));
+        let next = || {
+            reader.fill().unwrap();
+            let text = reader.buffer().to_owned();
+            reader.consume(text.len());
+            Some(text).filter(|text| !text.is_empty())
+        };
+        std::iter::from_fn(next).collect()
+    }
+
     #[test]
     fn utf16_is_decoded_however_it_arrives() {
         for unit in [u16::to_le_bytes, u16::to_be_bytes] {
             let bytes: Vec<u8> = "\u{feff}listUsers # für 宽\nquit\n".encode_utf16().flat_map(unit).collect();
             for size in [1, 2, 3, bytes.len()] {
                 let pieces = bytes.chunks(size).map(<[u8]>::to_vec).collect();
-                let mut text = String::new();
-                Utf8Reader::new(Pieces(pieces)).read_to_string(&mut text).unwrap();
-                assert_eq!(text, "\u{feff}listUsers # für 宽\nquit\n");
+                assert_eq!(fills(pieces).concat(), "listUsers # für 宽\nquit\n");
             }
         }
     }
 
     #[test]
-    fn other_input_passes_through_without_delay() {
-        for first in [b"q".as_slice(), b"\n", b"\xef\xbb", b"\xe4 in Latin-1", b"\xff\xffno mark"] {
-            let mut pieces = Utf8Reader::new(Pieces(vec![first.to_vec(), b"next".to_vec()]));
-            let mut buffer = [0; 64];
-            let length = pieces.read(&mut buffer).unwrap();
-            assert_eq!(&buffer[..length], first);
-            let length = pieces.read(&mut buffer).unwrap();
-            assert_eq!(&buffer[..length], b"next");
+    fn a_short_line_does_not_wait_for_more_input() {
+        for first in ["q", "\n", "y\n"] {
+            assert_eq!(fills(vec![first.into(), b"next".to_vec()]), [first, "next"]);
         }
+    }
+
+    #[test]
+    fn an_incomplete_last_character_is_malformed() {
+        assert!(crate::valid_line(&fills(vec![b"geh\xc3".to_vec()]).concat()).is_err());
     }
 }

@@ -1,29 +1,27 @@
-//! The reader of all text files.
+//! Reads whole text files, and writes their new content in the same encoding.
 //!
-//! Windows editors add a byte order mark or write UTF-16. Both are accepted, so that a password or a command is the
-//! same however its file was saved. Other encodings are refused instead of guessed, because a guess could map different
-//! passwords to the same one. Only comment lines may be in any encoding.
+//! A password or a command is the same however its file was saved. A line with malformed text is refused, unless it is a
+//! comment, which an editor may have saved in any encoding.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 use std::mem;
 use std::ops::Deref;
 use std::path::Path;
 
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE};
 use zeroize::Zeroizing;
 
-use super::{AccessError, is_comment, read, read_or_pipe, read_regular};
+use super::decoder::{Decoder, MALFORMED, encoding_of, valid_line, without_byte_order_marks};
+use super::{AccessError, is_comment, lines_with_endings, read, read_or_pipe, read_regular};
 
 /// Decoded text, without NUL characters and without byte order marks at the start of its lines. The text may hold a
 /// secret, so it is zeroized on drop.
 pub struct Text {
     text: Zeroizing<String>,
-    encoding: Encoding,
-    has_byte_order_mark: bool,
-    /// The comment lines that were not UTF-8. They are read as Latin-1, from which every byte can be restored.
-    latin1_comments: BTreeSet<String>,
+    byte_order_mark: Vec<u8>,
+    /// Each comment line that is not UTF-8: as the text has it, with replacement characters, and as the file has it.
+    foreign_comments: Vec<(String, Vec<u8>)>,
 }
-
-const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// Reads and decodes a file or a pipe that a command names, of at most `limit` bytes.
 ///
@@ -59,67 +57,62 @@ impl Text {
     ///
     /// Fails at the first line that is not valid text, unless it is a `#` or `//` comment.
     pub fn decode(content: &[u8]) -> Result<Self, AccessError> {
-        let encoding = Encoding::of(content);
-        let bytes = encoding.to_utf8(content);
-        let mut text = Zeroizing::new(String::with_capacity(bytes.len()));
-        let mut latin1_comments = BTreeSet::new();
-        for (number, line) in (1..).zip(lines(&bytes)) {
-            // Concatenated files have byte order marks on later lines too.
-            let line = without_byte_order_marks(line);
-            match validate(line) {
-                Ok(line) => text.push_str(line),
-                Err(reason) => {
-                    let comment = latin1_comment(line).ok_or(AccessError::Line(number, Box::new(reason)))?;
-                    text.push_str(&comment);
-                    latin1_comments.insert(comment.trim_end_matches(LINE_ENDS).to_owned());
-                }
-            }
-        }
-        let has_byte_order_mark = without_byte_order_marks(&bytes).len() < bytes.len();
-        Ok(Self { text, encoding, has_byte_order_mark, latin1_comments })
-    }
+        let (encoding, mark_length) = encoding_of(content);
+        let (byte_order_mark, body) = content.split_at(mark_length);
+        let decoded = Decoder::new().finish(content);
+        let mut text = Zeroizing::new(String::with_capacity(decoded.len()));
+        let mut foreign_comments = Vec::new();
+        // In UTF-8, the file has its line endings where the text has them, even beside malformed bytes.
+        let mut saved_lines = body.split(|byte| matches!(byte, b'\n' | b'\r'));
+        let mut is_after_crlf = false;
 
-    /// Decodes one line in UTF-8.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the line is not valid UTF-8 or contains NUL.
-    pub fn from_utf8(content: &[u8]) -> Result<Self, AccessError> {
-        Self::decode_as(Encoding::Utf8, content)
+        for (number, (line, ending)) in (1..).zip(lines_with_endings(&decoded)) {
+            // The split yields an empty piece between CR and LF.
+            let saved = saved_lines.nth(usize::from(mem::replace(&mut is_after_crlf, ending == "\r\n")));
+            match valid_line(line) {
+                Ok(line) => text.push_str(line),
+                Err(_) if encoding == UTF_8 && may_be_foreign(line) => {
+                    let comment = without_byte_order_marks(line).replace(MALFORMED, "\u{fffd}");
+                    text.push_str(&comment);
+                    foreign_comments.push((comment, saved.unwrap_or_default().to_vec()));
+                }
+                Err(reason) => return Err(AccessError::Line(number, Box::new(reason))),
+            }
+            text.push_str(ending);
+        }
+        Ok(Self { text, byte_order_mark: byte_order_mark.to_vec(), foreign_comments })
     }
 
     /// Encodes `text` as the new content of the file from which `self` was read. The file keeps its encoding and its
-    /// byte order mark. A comment line that was read as Latin-1 gets its original bytes back, if it is unchanged.
+    /// byte order mark, and a comment that is not UTF-8 keeps its bytes.
     #[must_use]
     pub fn encode(&self, text: &str) -> Vec<u8> {
-        let byte_order_mark = self.has_byte_order_mark.then_some(BYTE_ORDER_MARK);
-        let content: String = byte_order_mark.into_iter().chain(text.chars()).collect();
-        let encode_line = |line: &str| -> Vec<u8> {
-            if !self.latin1_comments.contains(line.trim_end_matches(LINE_ENDS)) {
-                return line.into();
+        let mut content = self.byte_order_mark.clone();
+        let (encoding, _) = encoding_of(&content);
+        // encoding_rs has no encoder for UTF-16.
+        if encoding == UTF_16LE {
+            content.extend(text.encode_utf16().flat_map(u16::to_le_bytes));
+        } else if encoding == UTF_16BE {
+            content.extend(text.encode_utf16().flat_map(u16::to_be_bytes));
+        } else {
+            // Two comments can be alike in the text and differ in the file, so each is restored once, in order.
+            let mut comments: VecDeque<_> = self.foreign_comments.iter().collect();
+            for (line, ending) in lines_with_endings(text) {
+                let is_same = |(comment, _): &&(String, _)| comment == line;
+                let index = line.contains('\u{fffd}').then(|| comments.iter().position(is_same)).flatten();
+                let saved = index.and_then(|index| comments.remove(index));
+                content.extend(saved.map_or(line.as_bytes(), |(_, bytes)| bytes));
+                content.extend(ending.as_bytes());
             }
-            line.chars().filter_map(|character| u8::try_from(character).ok()).collect()
-        };
-        match self.encoding {
-            Encoding::Utf8 => content.split_inclusive(LINE_ENDS).flat_map(encode_line).collect(),
-            Encoding::Utf16Le => content.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Encoding::Utf16Be => content.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         }
+        content
     }
+}
 
-    /// Decodes one line. The line may be a password, so it must be valid text even if it looks like a comment.
-    pub(super) fn decode_as(encoding: Encoding, content: &[u8]) -> Result<Self, AccessError> {
-        let text = Zeroizing::new(validate(without_byte_order_marks(&encoding.to_utf8(content)))?.to_owned());
-        Ok(Self { text, encoding, has_byte_order_mark: false, latin1_comments: BTreeSet::new() })
-    }
-
-    /// Removes the carriage return of a CRLF line ending.
-    pub(super) fn without_carriage_return(mut self) -> Self {
-        if self.text.ends_with('\r') {
-            self.text.pop();
-        }
-        self
-    }
+/// Returns whether a line may be in another encoding, because it is a `#` or `//` comment.
+fn may_be_foreign(line: &str) -> bool {
+    let line = without_byte_order_marks(line);
+    (is_comment(line) || line.trim_start().starts_with("//")) && !line.contains('\0')
 }
 
 impl Deref for Text {
@@ -135,85 +128,6 @@ impl From<Text> for String {
     fn from(mut text: Text) -> Self {
         mem::take(&mut *text.text)
     }
-}
-
-const LINE_ENDS: [char; 2] = ['\n', '\r'];
-
-/// Splits after each `\n`, `\r\n` and `\r`.
-fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    // A line goes on after `byte` unless that is a `\n`, or a `\r` without a `\n` after it.
-    bytes.chunk_by(|byte, next| *byte != b'\n' && (*byte != b'\r' || *next == b'\n'))
-}
-
-fn without_byte_order_marks(mut bytes: &[u8]) -> &[u8] {
-    while let Some(rest) = bytes.strip_prefix("\u{feff}".as_bytes()) {
-        bytes = rest;
-    }
-    bytes
-}
-
-fn validate(bytes: &[u8]) -> Result<&str, AccessError> {
-    let text = str::from_utf8(bytes).map_err(|_| AccessError::NotText)?;
-    if text.contains('\0') { Err(AccessError::Nul) } else { Ok(text) }
-}
-
-/// Decodes a line as Latin-1, if it is a `#` or `//` comment without NUL characters.
-fn latin1_comment(line: &[u8]) -> Option<Zeroizing<String>> {
-    let line = Zeroizing::new(line.iter().copied().map(char::from).collect::<String>());
-    let is_comment = is_comment(&line) || line.trim_start().starts_with("//");
-    (is_comment && !line.contains('\0')).then_some(line)
-}
-
-/// A supported text encoding.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Encoding {
-    Utf8,
-    Utf16Le,
-    Utf16Be,
-}
-
-impl Encoding {
-    /// Detects the encoding from the byte order mark.
-    pub(super) fn of(content: &[u8]) -> Self {
-        match content {
-            [0xff, 0xfe, ..] => Self::Utf16Le,
-            [0xfe, 0xff, ..] => Self::Utf16Be,
-            _ => Self::Utf8,
-        }
-    }
-
-    pub(super) fn line_end(self) -> &'static [u8] {
-        match self {
-            Self::Utf8 => b"\n",
-            Self::Utf16Le => b"\n\0",
-            Self::Utf16Be => b"\0\n",
-        }
-    }
-
-    /// Converts to UTF-8. Invalid input produces invalid output, so that it can be reported with its line number.
-    pub(super) fn to_utf8(self, content: &[u8]) -> Zeroizing<Vec<u8>> {
-        match self {
-            Self::Utf8 => Zeroizing::new(content.to_vec()),
-            Self::Utf16Le => from_utf16(content, u16::from_le_bytes),
-            Self::Utf16Be => from_utf16(content, u16::from_be_bytes),
-        }
-    }
-}
-
-fn from_utf16(content: &[u8], unit: fn([u8; 2]) -> u16) -> Zeroizing<Vec<u8>> {
-    /// A byte that never occurs in UTF-8.
-    const INVALID: u8 = 0xff;
-    let (units, odd_byte) = content.as_chunks::<2>();
-    // Allocate once: a growing vector would leave copies of a secret in freed memory.
-    let mut bytes = Zeroizing::new(Vec::with_capacity(content.len().saturating_mul(2)));
-    for character in char::decode_utf16(units.iter().map(|bytes| unit(*bytes))) {
-        match character {
-            Ok(character) => bytes.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
-            Err(_) => bytes.push(INVALID),
-        }
-    }
-    bytes.extend(odd_byte.iter().map(|_| INVALID));
-    bytes
 }
 
 #[cfg(test)]
@@ -238,10 +152,15 @@ mod tests {
 
     #[test]
     fn a_comment_in_another_encoding_keeps_its_bytes() {
-        let text = Text::decode(b"# f\xfcr\r\n\xc3\xa4\r\n // \x93x\x94").unwrap();
-        assert_eq!(&*text, "# für\r\nä\r\n // \u{93}x\u{94}");
-        assert_eq!(text.encode("ö\n# für\n"), b"\xc3\xb6\n# f\xfcr\n");
-        assert!(Text::from_utf8(b"#p\xe4ssword").is_err());
+        let text = Text::decode(b"\xef\xbb\xbf# f\xfcr\r\n\xc3\xa4\r\n\r\n# f\xf6r\r // \x93x").unwrap();
+        assert_eq!(&*text, "# f\u{fffd}r\r\nä\r\n\r\n# f\u{fffd}r\r // \u{fffd}x");
+        let updated = text.encode("ö\n# f\u{fffd}r\n# f\u{fffd}r\n // \u{fffd}x\n");
+        assert_eq!(updated, b"\xef\xbb\xbf\xc3\xb6\n# f\xfcr\n# f\xf6r\n // \x93x\n");
+    }
+
+    #[test]
+    fn a_replacement_character_is_text() {
+        assert_eq!(&*Text::decode("a\u{fffd}".as_bytes()).unwrap(), "a\u{fffd}");
     }
 
     #[test]

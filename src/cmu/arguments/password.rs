@@ -225,7 +225,7 @@ fn read_password_line(
 ) -> Result<(Secret, u64), PasswordError> {
     let owned_path = path.clone();
     match session.on_a_thread(&path, move || read_line(&owned_path, start)) {
-        Some(Ok((line, next))) => Ok((Secret::new(line.into()), next)),
+        Some(Ok((line, next))) => Ok((Secret::new(line.to_string()), next)),
         Some(Err(reason)) => Err(PasswordError::File { path, reason }),
         None => Err(PasswordError::Interrupted),
     }

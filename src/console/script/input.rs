@@ -1,13 +1,13 @@
 //! Splits a script's input into lines.
 
-use std::io::{BufRead, Read, Write};
+use std::io::{Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, mem};
 
 use zeroize::Zeroizing;
 
 use super::{Origin, Output, Script};
-use crate::console::line::{MAX_LINE, RawLine, decode_line};
+use crate::console::line::{MAX_LINE, RawLine, check_line};
 use crate::console::signals::has_input;
 use files::{AccessError, limit, os_error_text};
 
@@ -43,8 +43,8 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Reads one line, which may end in CR, LF or CR LF, and strips the ending.
     fn read(&mut self, waiting: Waiting) -> RawLine {
-        // The line may be a password, and a growing vector would leave copies in memory.
-        let mut line = Zeroizing::new(Vec::with_capacity(LINE_CAPACITY));
+        // The line may be a password, and a growing string would leave copies in memory.
+        let mut line = Zeroizing::new(String::with_capacity(LINE_CAPACITY));
         let mut bytes_read = 0_usize;
 
         loop {
@@ -56,24 +56,23 @@ impl<R: Read, W: Write> Script<R, W> {
             if must_end {
                 return RawLine::End;
             }
-            let Some(&first) = self.fill_buffer().first() else { break };
+            let Some(first) = self.fill_buffer().bytes().next() else { break };
             if mem::take(&mut self.after_return) && first == b'\n' {
                 self.input.consume(1);
                 continue;
             }
 
-            let buffered = self.input.buffer();
-            let end = buffered.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
-            let part = buffered.get(..end.unwrap_or(buffered.len())).unwrap_or_default();
-            // Keep one byte beyond the limit, so that `decode_line` can tell that the line is too long.
+            let (part, ending) = files::lines_with_endings(self.input.buffer()).next().unwrap_or_default();
+            // Keep one character beyond the limit, so that `check_line` can tell that the line is too long.
             let capacity = MAX_LINE.saturating_add(1).saturating_sub(line.len());
-            line.extend_from_slice(part.get(..capacity).unwrap_or(part));
+            line.push_str(part.get(..part.ceil_char_boundary(capacity)).unwrap_or(part));
 
-            self.after_return = end.is_some_and(|end| buffered.get(end) == Some(&b'\r'));
-            let taken = end.map_or(buffered.len(), |end| end.saturating_add(1));
+            // The LF of a CR LF may arrive later.
+            self.after_return = ending == "\r";
+            let taken = part.len().saturating_add(ending.len());
             self.input.consume(taken);
-            if end.is_some() {
-                return decode_line(&line);
+            if !ending.is_empty() {
+                return check_line(line);
             }
 
             // A device such as /dev/zero may never send a line ending.
@@ -85,7 +84,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
         // The last line needs no line ending. But after an error or a signal, the line may be incomplete.
         if bytes_read > 0 && !self.lost && self.signals.caught().is_none() {
-            decode_line(&line)
+            check_line(line)
         } else {
             RawLine::End
         }
@@ -105,7 +104,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Returns the buffered input, and waits for more if there is none. The result is empty at the end of input, after
     /// a signal, and after an I/O error.
-    fn fill_buffer(&mut self) -> &[u8] {
+    fn fill_buffer(&mut self) -> &str {
         if self.input.buffer().is_empty() && !self.lost {
             // The sender of the next line may be waiting for our output.
             self.write(Output::flush);
@@ -120,11 +119,11 @@ impl<R: Read, W: Write> Script<R, W> {
                 Some(Origin::Named(_)) | None => self.signals.caught().is_none(),
             };
             // Read only once: a terminal reports Ctrl-D as the end of input once, and then blocks again.
-            if has_input && let Err(error) = self.input.fill_buf() {
+            if has_input && let Err(error) = self.input.fill() {
                 self.fail_input(&os_error_text(&error));
             }
         }
-        if self.lost { &[] } else { self.input.buffer() }
+        if self.lost { "" } else { self.input.buffer() }
     }
 
     /// Ends the script because the rest of its input cannot be read.

@@ -26,7 +26,7 @@ use super::signals::SignalWatch;
 use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
 use crate::sanitize::shown;
 use directives::{DirectiveLine, Directives};
-use files::{AccessError, UnusualSpace, Utf8Reader};
+use files::{AccessError, TextReader, UnusualSpace};
 use input::Waiting;
 use output::Output;
 use passwords::Passwords;
@@ -47,7 +47,7 @@ const MAX_SKIPPED: usize = 10_000;
 
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
 pub struct Script<R, W> {
-    input: BufReader<Utf8Reader<R>>,
+    input: TextReader<R>,
     /// The sources that follow `input`.
     later_sources: VecDeque<Source<R>>,
     /// Set if `input` is a [`Source`] that is a file, which its own `quit` ends.
@@ -116,7 +116,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
     /// Creates a console that reads its lines from `input`.
     pub fn new(input: R, output: W, redact: Redact, echoed_by: EchoedBy) -> Self {
         Self {
-            input: BufReader::new(Utf8Reader::new(input)),
+            input: TextReader::new(input),
             later_sources: VecDeque::new(),
             is_in_file: false,
             has_stdin_source: false,

@@ -12,7 +12,7 @@ use super::{CarryOver, EchoedBy, Origin, Script, stdin_echo};
 use crate::console::line::RawLine;
 use crate::console::{make_safe_for_expect, report};
 use crate::sanitize::shown_path;
-use files::Utf8Reader;
+use files::TextReader;
 
 /// One part of a script.
 pub(crate) struct Source<R = Box<dyn Read>> {
@@ -167,7 +167,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     fn begin_next_source(&mut self) {
         let Some(Source { name, lines, kind }) = self.later_sources.pop_front() else { return };
-        self.input = BufReader::new(Utf8Reader::new(lines));
+        self.input = TextReader::new(lines);
         self.after_return = false;
         self.origin = Some(Origin::Named(name));
         self.is_in_file = matches!(kind, SourceKind::File { .. } | SourceKind::StandardInput);

@@ -137,7 +137,7 @@ const CTRL_C: char = '\x03';
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
 fn lines_with_text(text: &str) -> impl Iterator<Item = &str> {
-    text.split(LINE_ENDS)
+    files::lines(text)
         .filter(|line| line.contains(|character: char| !character.is_whitespace() && !character.is_control()))
 }
 

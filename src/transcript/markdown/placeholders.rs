@@ -334,7 +334,7 @@ fn quoted(value: &str, before: &str) -> String {
     match open_quote {
         Some('"') => value.replace('\\', "\\\\").replace('"', "\\\""),
         Some(_) => value.replace('\'', "'\\''"),
-        None if is_password && value.contains(is_special) => format!("'{}'", value.replace('\'', "'\\''")),
+        None if is_password && value.contains(is_special) => files::single_quoted(value),
         None => value.to_owned(),
     }
 }

@@ -43,8 +43,7 @@ pub(crate) fn record_sessions(
     stop_rule: StopRule,
 ) -> Result<Playback, Finding> {
     let mut stage = testbed;
-    let script = script.replace("\r\n", "\n").replace('\r', "\n");
-    let lines: Vec<&str> = script.lines().collect();
+    let lines: Vec<&str> = files::lines(script).collect();
     let journal = Journal::default();
     journal.log().origins = testbed.origins.clone();
     let check_directives =

@@ -26,11 +26,11 @@ pub enum Kind {
 }
 
 impl SavedText {
-    /// Reads the content of a file. The caller must already have removed any byte order mark.
+    /// Reads the decoded content of a file.
     #[must_use]
     pub fn read(content: &str) -> Self {
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| content.contains(end)).unwrap_or("\n");
-        let text = content.replace(line_end, "\n");
+        let text = files::with_line_feeds(content);
         let (lines, end) = text.split_at(text.trim_end().len());
         // Trailing spaces of the last line are kept with its ending, and are not compared.
         let trailing_whitespace = end.to_owned();

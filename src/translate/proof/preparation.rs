@@ -91,7 +91,7 @@ impl PreparedCluster {
         for variable in &state.variables {
             let value = match &variable.origin {
                 Origin::Password(_, value) => value.as_ref().map(|value| value.expose().to_owned()),
-                Origin::File(path) => files::read_line(path, 0).ok().map(|(line, _)| line.into()),
+                Origin::File(path) => files::read_line(path, 0).ok().map(|(line, _)| line.to_string()),
                 Origin::Cluster(server) => Some(self.testbed.site_of(*server).id().to_owned()),
                 Origin::Config(_) => None,
             };

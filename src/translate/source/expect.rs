@@ -114,7 +114,7 @@ impl Interpreter {
 
     fn send(&mut self, number: usize, text: &str) -> Option<()> {
         let session = self.sessions.last_mut()?;
-        self.typed.push_str(&text.replace("\r\n", "\n").replace('\r', "\n"));
+        self.typed.push_str(&files::with_line_feeds(text));
         while let Some((line, rest)) = self.typed.split_once('\n') {
             session.type_line(number, line);
             if !session.has_ended() {

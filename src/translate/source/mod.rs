@@ -157,8 +157,7 @@ pub(super) const USE_COMMAND_LOG: &str =
 impl Source {
     /// Detects the kind of script, and parses it.
     pub(super) fn read(text: &str, position: Position) -> Self {
-        let text: String =
-            text.replace("\r\n", "\n").replace('\r', "\n").lines().flat_map(|line| [line, "\n"]).collect();
+        let text: String = files::lines(text).flat_map(|line| [line, "\n"]).collect();
         let mut source = Self::default();
 
         // A directive begins with `#!`, too. The first line names an interpreter only if an absolute path follows.

@@ -175,7 +175,7 @@ fn read_line(file: &mut impl BufRead) -> Result<Option<String>, AccessError> {
     match file.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)? as u64 {
         0 => Ok(None),
         MAX_LINE => Err(AccessError::TooLarge(MAX_LINE)),
-        _ => Ok(Some(Text::from_utf8(&line)?.trim_end_matches(['\r', '\n']).to_owned())),
+        _ => Ok(Some(files::decode_line(&line)?.trim_end_matches(['\r', '\n']).to_owned())),
     }
 }
 

@@ -116,8 +116,8 @@ fn is_report(path: &Path) -> bool {
     if files::open(path).and_then(|file| file.take(HEAD_LENGTH).read_to_end(&mut head)).is_err() {
         return false;
     }
-    let head = String::from_utf8_lossy(&head);
-    let head = head.trim_start_matches('\u{feff}').trim_start();
+    let head = files::decode_lossily(&head);
+    let head = head.trim_start();
     // Only the root element counts, because a configuration such as `phpunit.xml` has `<testsuites>` further down.
     let root = head.split('<').skip(1).find(|tag| !tag.starts_with(['?', '!'])).unwrap_or_default();
     head.starts_with("<testsuite") || (head.starts_with("<?xml") && root.starts_with("testsuite"))

@@ -4,7 +4,7 @@
 use std::io::Read;
 use std::path::Path;
 
-use files::{Text, Utf8Reader, limit};
+use files::{Text, limit};
 
 use crate::shell::Tool;
 use crate::testbed::Directive;
@@ -62,8 +62,8 @@ fn read_lossily(path: &Path, length: u64) -> Option<String> {
         return None;
     }
     let mut bytes = Vec::new();
-    Utf8Reader::new(files::open(path).ok()?.take(length)).read_to_end(&mut bytes).ok()?;
-    Some(SavedText::read(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}')).text)
+    files::open(path).ok()?.take(length).read_to_end(&mut bytes).ok()?;
+    Some(SavedText::read(&files::decode_lossily(&bytes)).text)
 }
 
 /// The prompt of `key_mgmt_util` also begins ordinary lines, such as `Command: make all`, so it counts only before one of

@@ -156,7 +156,7 @@ fn page(path: PathBuf) -> Option<Found> {
     // later, when it is read to be played.
     let (runbook, error) = match Text::decode(&bytes) {
         Ok(text) => (Runbook::of_page(&text), None),
-        Err(error) => (Runbook::of_page(&String::from_utf8_lossy(&bytes).replace('\0', "")), Some(error)),
+        Err(error) => (Runbook::of_page(&files::decode_lossily(&bytes).replace('\0', "")), Some(error)),
     };
     if runbook.is_test() {
         return Some(Found { path, verdict: None });

@@ -8,7 +8,7 @@ mod script;
 use std::io::{Cursor, Read};
 use std::path::Path;
 
-use files::{AccessError, Utf8Reader, limit};
+use files::{AccessError, limit};
 
 use super::PROGRAM;
 use super::arguments::{Arguments, has_commands};
@@ -90,20 +90,16 @@ fn read_if_script(path: &Path) -> Result<Option<Lines>, AccessError> {
 
     // A pipe can be read only once, so the content is kept for the check.
     let content = files::read_or_pipe(path, limit::SCRIPT)?;
-    if begins_like_config(&content)? {
+    if begins_like_config(&content) {
         return Ok(None);
     }
     Ok(Some(Lines::Named { name, lines: Box::new(Cursor::new(content)) }))
 }
 
-/// Returns whether the text begins with `{"`, apart from white space, comments and a byte order mark. Later lines need
-/// not be valid text.
-fn begins_like_config(content: &[u8]) -> Result<bool, AccessError> {
-    let mut decoded = Vec::new();
-    Utf8Reader::new(content).read_to_end(&mut decoded)?;
-
-    let text = files::config::blanked(&String::from_utf8_lossy(&decoded));
-    Ok(text.chars().filter(|it| !it.is_whitespace() && *it != '\u{feff}').take(2).eq(['{', '"']))
+/// Returns whether the text begins with `{"`, apart from white space and comments. Later lines need not be valid text.
+fn begins_like_config(content: &[u8]) -> bool {
+    let text = files::config::blanked(&files::decode_lossily(content));
+    text.chars().filter(|it| !it.is_whitespace()).take(2).eq(['{', '"'])
 }
 
 /// Reports the files that could not be read, and returns the exit code for them. A file for which `may_be_config` is

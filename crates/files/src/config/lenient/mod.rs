@@ -50,8 +50,7 @@ const SWITCHES: &[&[&str]] = &[
 
 impl<'a> Lenient<'a> {
     /// Translates a text to strict JSON. Syntax errors are left for [`Self::parse`] to report.
-    pub(super) fn read(text: &'a str) -> Self {
-        let original = text.trim_start_matches(BYTE_ORDER_MARK);
+    pub(super) fn read(original: &'a str) -> Self {
         let (blanked, mut problems) = blank::blank(original);
         let mut json = blanked.clone();
         let mut replacements = mistyped_values(&blanked);
@@ -146,8 +145,6 @@ pub fn read<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Vec<Warn
     let mut lenient = Lenient::read(text);
     Ok((lenient.parse()?, lenient.warnings(path)))
 }
-
-const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The limit on unknown keys to check for misspellings. Each check searches the whole file.
 const MAX_UNKNOWN: usize = 200;
@@ -244,7 +241,7 @@ mod tests {
 
     #[test]
     fn equal_problems_are_reported_once() {
-        let text = "\u{feff}// ä\n{ /* ä */ # x\n\"servers\": [{\"port\": \"1\"}, {\"port\": \"1\"},], }\n";
+        let text = "// ä\n{ /* ä */ # x\n\"servers\": [{\"port\": \"1\"}, {\"port\": \"1\"},], }\n";
         assert_eq!(
             warned(text),
             [

@@ -5,8 +5,8 @@ use std::os::unix::fs::FileExt;
 
 use zeroize::Zeroizing;
 
-use super::text::Encoding;
-use super::{AccessError, Text};
+use super::AccessError;
+use super::decoder::{Decoder, valid_line};
 
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
@@ -17,46 +17,39 @@ const MAX_LINE: usize = 1024;
 /// # Errors
 ///
 /// Fails if the line is missing, empty, too long or not text, or if the path is a terminal.
-pub fn read_line(path: &str, start: u64) -> Result<(Text, u64), AccessError> {
+pub fn read_line(path: &str, start: u64) -> Result<(Zeroizing<String>, u64), AccessError> {
     let mut file = super::open(path)?;
     if file.is_terminal() {
         return Err(AccessError::Terminal);
     }
 
-    let is_file = file.metadata()?.is_file();
-    let mut encoding = Encoding::Utf8;
-    if is_file {
-        let mut byte_order_mark = [0; 2];
-        file.read_at(&mut byte_order_mark, 0)?;
-        encoding = Encoding::of(&byte_order_mark);
+    let mut head = [0; 2];
+    if file.metadata()?.is_file() {
+        file.read_at(&mut head, 0)?;
         file.seek(SeekFrom::Start(start))?;
     }
+    let mut decoder = Decoder::continuing(&head);
 
-    let mut line = Zeroizing::new(Vec::with_capacity(MAX_LINE.saturating_add(1)));
+    // A byte yields at most three bytes of text. A growing string would leave copies of the line in freed memory.
+    let mut line = Zeroizing::new(String::with_capacity(4 * MAX_LINE));
+    let mut length = 0;
     // Read unbuffered, so that the next reader of the same pipe gets the next line.
-    let mut byte = [0];
-    while !is_complete(&line, encoding) && file.read(&mut byte)? > 0 {
-        if line.len() > MAX_LINE {
+    let mut byte = Zeroizing::new([0]);
+    while !line.ends_with('\n') && file.read(&mut *byte)? > 0 {
+        if length > MAX_LINE {
             return Err(AccessError::TooLarge(MAX_LINE as u64));
         }
-        line.extend_from_slice(&byte);
-        // A pipe cannot be inspected in advance, so its encoding is detected from the first bytes of this line.
-        if !is_file {
-            encoding = Encoding::of(&line);
-        }
+        length += 1;
+        line.push_str(&decoder.push(&*byte));
     }
+    line.push_str(&decoder.finish(&[]));
 
-    let next_start = start.saturating_add(line.len() as u64);
-    let content = if is_complete(&line, encoding) { line.strip_suffix(encoding.line_end()) } else { None };
-    let text = Text::decode_as(encoding, content.unwrap_or(&line))?.without_carriage_return();
-    if text.is_empty() { Err(AccessError::Empty) } else { Ok((text, next_start)) }
-}
-
-/// Returns whether `line` ends with a line feed. In UTF-16, the line feed must begin at an even offset, because the
-/// second byte of one character and the first byte of the next can also look like a line feed.
-fn is_complete(line: &[u8], encoding: Encoding) -> bool {
-    let end = encoding.line_end();
-    line.len().is_multiple_of(end.len()) && line.ends_with(end)
+    let line = valid_line(line.strip_suffix('\n').unwrap_or(&line))?;
+    let line = line.strip_suffix('\r').unwrap_or(line);
+    if line.is_empty() {
+        return Err(AccessError::Empty);
+    }
+    Ok((Zeroizing::new(line.to_owned()), start.saturating_add(length as u64)))
 }
 
 #[cfg(test)]
@@ -72,7 +65,7 @@ mod tests {
         std::iter::from_fn(|| {
             let (line, next) = read_line(&path, start).ok()?;
             start = next;
-            Some(line.into())
+            Some(line.to_string())
         })
         .collect()
     }
