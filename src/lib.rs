@@ -83,6 +83,7 @@ pub mod console;
 pub mod dev;
 mod executable;
 pub mod generate;
+mod hex;
 pub mod kmu;
 pub mod outcome;
 pub mod plural;

@@ -8,7 +8,7 @@ use std::process::Stdio;
 use std::thread;
 use std::time::Duration;
 
-use hsm::MAX_KEYS;
+use protocol::key::MAX_KEYS;
 use protocol::key::Template;
 use tokio::runtime::Runtime;
 

@@ -2,7 +2,7 @@
 //! one.
 
 use cryptoki::object::AttributeType;
-use hsm::MAX_KEYS;
+use protocol::key::MAX_KEYS;
 use protocol::key::Template;
 use tokio::runtime::Runtime;
 

@@ -3,14 +3,15 @@
 use std::sync::OnceLock;
 
 use hsm::{
-    Certificates, Decision, Env, Event, Hsm, Identity, MAX_USERS, OwnerCertificates, PasswordHash, SessionId,
-    User, UserName, Verdict, Work, WorkOutput,
+    Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, User,
+    UserName, Verdict, Work, WorkOutput,
 };
 use hsmd::engine::compute::compute;
 use hsmd::storage::vault::Vault;
 use protocol::certificate::Certificate;
 use protocol::key::{Curve, KeySpec};
 use protocol::message::{OperationId, Round};
+use protocol::user::MAX_USERS;
 use protocol::user::{ListUsers, UserId, UserType};
 use protocol::{Reply, Request};
 use wire::frame::{decode, encode};

@@ -13,6 +13,7 @@ use crate::outcome::Effect;
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
 use protocol::session::Login;
+use protocol::user::FIRST_PASSWORD;
 use protocol::user::{ChangePassword, ListUsers, UserRow, UserType};
 
 /// `cluster`
@@ -30,9 +31,6 @@ pub enum Command {
     #[command(subcommand)]
     Mtls(Mtls),
 }
-
-/// The well-known password of a new HSM's first admin.
-const FIRST_PASSWORD: &str = "password";
 
 impl Command {
     pub(super) fn is_public(&self) -> bool {

@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::approval::ApprovalOption;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
+use crate::hex;
 use protocol::Refusal;
 use protocol::certificate::Certificate;
 use protocol::mutual_tls::{
@@ -120,11 +121,7 @@ impl Mtls {
 
 /// Parses a certificate reference: hexadecimal with the prefix `0x`, or decimal.
 fn parse_reference(word: &str) -> Result<u32, String> {
-    let number = match word.strip_prefix("0x") {
-        Some(digits) => u32::from_str_radix(digits, 16),
-        None => word.parse(),
-    };
-    number.map_err(|_| "not a number such as 0x01".to_owned())
+    hex::parse_number(word).ok_or_else(|| "not a number such as 0x01".to_owned())
 }
 
 /// Returns the mutual TLS configuration of each HSM that responds, with the HSM's number.

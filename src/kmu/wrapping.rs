@@ -7,6 +7,7 @@ use super::frame::line;
 use super::stop::Stop;
 use super::transport::read_error;
 use crate::command::{Argument, Kind, ParsedArgs, UsageError};
+use crate::hex;
 use files::read;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
@@ -193,9 +194,7 @@ fn parse_tag_length(args: &ParsedArgs<'_>, option: &Argument) -> Result<TagLengt
 
 /// Checks that the option gives the default IV.
 pub(super) fn check_default_iv(args: &ParsedArgs<'_>, option: &Argument) -> Result<(), UsageError> {
-    let word = args.word(option)?;
-    let digits = word.strip_prefix("0x").unwrap_or(word).as_bytes();
-    let iv = data_encoding::HEXUPPER_PERMISSIVE.decode(digits).unwrap_or_default();
+    let iv = hex::parse_bytes(args.word(option)?).unwrap_or_default();
     if iv == DEFAULT_IV {
         Ok(())
     } else {

@@ -2,6 +2,7 @@
 //! next new users. After `#! next key 262176`, the next key *takes* the handle 262176.
 
 use super::{Testbed, TestbedError};
+use crate::hex;
 use hsm::{Choice, ChoiceError, ChosenNumbers};
 use hsmd::engine::Numbering;
 use protocol::key::KeyHandle;
@@ -15,14 +16,7 @@ pub(super) fn parse(words: &[&str]) -> Option<Vec<Choice>> {
         ["user", numbers @ ..] => (|number| Choice::User(UserId(number)), numbers),
         _ => return None,
     };
-    numbers.iter().map(|word| number(word).map(to_choice)).collect()
-}
-
-fn number(word: &str) -> Option<u32> {
-    match word.strip_prefix("0x") {
-        Some(digits) => u32::from_str_radix(digits, 16).ok(),
-        None => word.parse().ok(),
-    }
+    numbers.iter().map(|word| hex::parse_number(word).map(to_choice)).collect()
 }
 
 impl Testbed {

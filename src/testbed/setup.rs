@@ -18,8 +18,9 @@ use crate::outcome::{Account, Effect};
 use crate::sanitize::{shown, shown_path};
 use crate::shell::{Tool, redact_for_any_tool};
 use files::ReadError;
-use hsm::{FIRST_PASSWORD, Hsm};
+use hsm::Hsm;
 use protocol::Secret;
+use protocol::user::FIRST_PASSWORD;
 use protocol::user::UserType;
 
 /// The CO's password if the set-up does not activate the cluster itself. The cluster is local and temporary.

@@ -1,8 +1,6 @@
 //! Finds the passwords in scripts and transcripts: which lines have a password, which have only the stars that a
 //! terminal showed, and when a password comes from `CLOUDHSM_PIN`.
 
-use hsm::FIRST_PASSWORD;
-
 use super::line::{LineKind, is_password_prompt};
 use super::parsed::ParsedLine;
 use super::read::turns::sections;
@@ -10,6 +8,7 @@ use crate::cli;
 use crate::command::PROMPTED;
 use crate::shell::Tool;
 use crate::testbed::PinUse;
+use protocol::user::FIRST_PASSWORD;
 
 /// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing. Lines are
 /// counted from 1.

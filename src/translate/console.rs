@@ -11,7 +11,7 @@ use super::users::{Place, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
 use super::{Rewrite, no_translation_reason};
 use crate::command_log::is_masked;
-use hsm::FIRST_PASSWORD;
+use protocol::user::FIRST_PASSWORD;
 use protocol::user::{UserId, UserType};
 
 /// A `--max-items` value above any HSM's capacity, because the old commands list all keys.

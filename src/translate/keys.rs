@@ -13,6 +13,7 @@ use super::source::Command;
 use super::state::{PasswordUse, State};
 use super::words::Words;
 use super::{Rewrite, no_translation_reason};
+use crate::hex;
 use key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;
@@ -173,7 +174,7 @@ fn attributes(uses: &[&str], class: &str, words: &Words<'_>, state: &mut State) 
 }
 
 fn id_attribute(word: &str) -> String {
-    format!("id=0x{}", data_encoding::HEXLOWER.encode(&key_id::bytes(word)))
+    format!("id={}", hex::format_bytes(&key_id::bytes(word)))
 }
 
 fn generate_symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {

@@ -1,8 +1,9 @@
 //! Inserting a masked copy of a key or user that the HSM already has, in whole or in part.
 
-use hsm::{CopiedKey, CopiedObject, CopiedUser, Event, FingerprintCache, Key, MAX_KEYS, PasswordHash};
+use hsm::{CopiedKey, CopiedObject, CopiedUser, Event, FingerprintCache, Key, PasswordHash};
 use protocol::Refusal;
 use protocol::attribute::Attribute;
+use protocol::key::MAX_KEYS;
 use protocol::key::{DeleteKey, GenerateKey, KeyHandle, SetKeyQuorum, Template};
 use protocol::masked::{
     Difference, ExtractUser, HandleChoice, InsertKey, InsertOutcome, InsertUser, MaskedObject, OnConflict,

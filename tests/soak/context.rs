@@ -4,7 +4,6 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use client::cluster::Dial;
-use hsm::{MAX_KEYS, MAX_USERS};
 use testutils::cluster::Cluster;
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
@@ -12,6 +11,8 @@ use tokio::sync::Mutex;
 use crate::nodes::Node;
 use crate::report::Report;
 use hsmd::faults::Relay;
+use protocol::key::MAX_KEYS;
+use protocol::user::MAX_USERS;
 
 pub(crate) const SERVERS: usize = 3;
 

@@ -26,9 +26,6 @@ use protocol::key::{
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// The maximum number of keys on an HSM.
-pub const MAX_KEYS: usize = 16_666;
-
 /// The lowest index that a key's handle can have within a node's range of handles. AWS reserves the lower indices.
 pub const FIRST_INDEX: u32 = 6;
 

@@ -81,7 +81,7 @@ pub use computation::{Computation, ComputationOutput};
 pub use copied::{CopiedKey, CopiedObject, CopiedUser};
 pub use event::Event;
 pub use idempotency::{CommittedOperation, Credentials, IdempotencyCache, RequestHash};
-pub use key::{FIRST_INDEX, Key, MAX_KEYS, Wrapped};
+pub use key::{FIRST_INDEX, Key, Wrapped};
 pub use lost::LostObject;
 pub use mutual_tls::MutualTlsChange;
 pub use protocol::restriction::{RESTRICTIONS, Restriction};
@@ -97,7 +97,7 @@ pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
 pub use totals::Totals;
 pub use unlock::Unlock;
-pub use user::{FIRST_PASSWORD, MAX_USERS, PasswordHash, User, UserName};
+pub use user::{PasswordHash, User, UserName};
 pub use work::{Material, NewKey, Work, WorkOutput};
 
 use audit::{AuditHead, AuditRecord};

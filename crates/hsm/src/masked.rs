@@ -12,11 +12,12 @@ use std::sync::Arc;
 use super::user::check_manageable;
 use super::{
     Accepted, Context, CopiedKey, CopiedObject, CopiedUser, Decide, Env, Event, FingerprintCache, Hsm, Key,
-    MAX_KEYS, RuleError,
+    RuleError,
 };
 use super::{BatchItem, RuleResult, User, UserName, Work, WorkOutput};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
+use protocol::key::MAX_KEYS;
 use protocol::masked::{
     Difference, ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertOutcome,
     InsertUser, KeyCopy, MAX_BATCH, MaskedObject, OnConflict, Rows,

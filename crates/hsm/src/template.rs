@@ -8,9 +8,10 @@
 use std::collections::BTreeSet;
 use std::slice;
 
-use super::{Accepted, Context, Event, FingerprintCache, Hsm, Key, MAX_KEYS, MAX_SHARED, NewKey, RuleResult};
+use super::{Accepted, Context, Event, FingerprintCache, Hsm, Key, MAX_SHARED, NewKey, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
+use protocol::key::MAX_KEYS;
 use protocol::key::{KeyClass, KeyHandle, KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use protocol::key_properties::KeyProperties;
 use protocol::user::{UserId, UserType};

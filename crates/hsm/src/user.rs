@@ -13,17 +13,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
 use protocol::second_factor::Purpose;
+use protocol::user::MAX_USERS;
 use protocol::user::{
     ChangePassword, CreateUser, DeleteUser, EndSessions, LOCKOUT, ListUsers, MAX_NAME, PASSWORD_LENGTHS,
     UserId, UserRow, UserType, is_name,
 };
 use protocol::{Operation, Refusal, Secret};
-
-/// The maximum number of users on an HSM.
-pub const MAX_USERS: usize = 1024;
-
-/// The default password of a new HSM's `admin`, which activation replaces.
-pub const FIRST_PASSWORD: &str = "password";
 
 /// A user of an HSM.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

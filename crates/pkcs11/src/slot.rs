@@ -62,7 +62,7 @@ impl Slot {
         let client = Client::new(settings);
         client.connect()?;
         let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), id.into_bytes()].concat());
-        let serial = hash.as_ref().iter().take(SERIAL_BYTES).map(|byte| format!("{byte:02x}")).collect();
+        let serial = data_encoding::HEXLOWER.encode(hash.as_ref().get(..SERIAL_BYTES).unwrap_or_default());
         Ok(Self {
             client,
             serial,

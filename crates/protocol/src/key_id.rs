@@ -4,18 +4,14 @@
 //! so is text that could be mistaken for that form. For example, the byte 1 becomes `0x01`, and so the four characters
 //! `0x01` become `0x30783031`. The mapping is one-to-one.
 
-use std::fmt::Write;
+use data_encoding::HEXLOWER;
 
 /// Returns the text form of an ID.
 #[must_use]
 pub fn text(id: &[u8]) -> String {
     match std::str::from_utf8(id) {
         Ok(text) if !text.chars().any(char::is_control) && hexadecimal(text).is_none() => text.to_owned(),
-        _ => id.iter().fold("0x".to_owned(), |mut text, byte| {
-            // Writing to a string does not fail.
-            let _ = write!(text, "{byte:02x}");
-            text
-        }),
+        _ => format!("0x{}", HEXLOWER.encode(id)),
     }
 }
 
@@ -27,9 +23,7 @@ pub fn bytes(id: &str) -> Vec<u8> {
 
 /// Decodes the hexadecimal form. Returns `None` if the text represents itself.
 fn hexadecimal(text: &str) -> Option<Vec<u8>> {
-    let digits = text.strip_prefix("0x")?;
-    let pairs = digits.as_bytes().chunks(2).map(std::str::from_utf8);
-    let bytes = pairs.map(|pair| u8::from_str_radix(pair.ok()?, 16).ok()).collect::<Option<Vec<_>>>()?;
+    let bytes = HEXLOWER.decode(text.strip_prefix("0x")?.as_bytes()).ok()?;
     // The text is the hexadecimal form only if these bytes are written that way. `0x61` is not, because the byte 0x61
     // is written as `a`.
     (self::text(&bytes) == text).then_some(bytes)

@@ -26,6 +26,12 @@ pub fn is_name(text: &str) -> bool {
     is_word && (1..=MAX_NAME).contains(&text.len())
 }
 
+/// The maximum number of users on an HSM.
+pub const MAX_USERS: usize = 1024;
+
+/// The default password of a new HSM's `admin`, which activation replaces.
+pub const FIRST_PASSWORD: &str = "password";
+
 /// The ID that an HSM assigns to a user. It counts from 1, and is never reused on that HSM.
 ///
 /// The same user can have different IDs on different HSMs.

@@ -2,9 +2,10 @@
 
 use std::str::FromStr;
 
-use super::view::{ATTRIBUTE_NAMES, parse_hex};
+use super::view::ATTRIBUTE_NAMES;
 use crate::cli::response::CliError;
 use crate::common::length_advice;
+use crate::hex;
 use client::ops::{NewKey, Usage};
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetBy, Value};
@@ -76,7 +77,7 @@ pub(super) fn new_key(
 
 /// Parses a key's ID, such as `0x01`.
 fn parse_id(value: &str) -> Result<String, CliError> {
-    let id = parse_hex(value).map(|id| key_id::text(&id));
+    let id = hex::parse_prefixed_bytes(value).map(|id| key_id::text(&id));
     id.ok_or_else(|| CliError(format!("id is {value:?}, and must be 0x and hexadecimal digits")))
 }
 

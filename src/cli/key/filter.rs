@@ -7,9 +7,10 @@ use std::str::FromStr;
 
 use super::attributes::parse_flag;
 use super::filter_value::{has_value, mismatch_note};
-use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, class_name, parse_hex, type_name};
+use super::view::{ATTRIBUTE_NAMES, AttributesView, attributes, class_name, type_name};
 use crate::cli::response::CliError;
 use crate::cli::session::Session;
+use crate::hex;
 use client::{Key, Missed};
 use protocol::key::{FindKeys, KeyClass, KeyHandle, KeyType, Lifetime};
 use protocol::search::SearchKeys;
@@ -32,11 +33,7 @@ impl FromStr for Condition {
         let (name, value) = word.split_once('=').ok_or_else(wrong)?;
 
         if matches!(name, "key-reference" | "attr.key-reference") {
-            let number = match value.strip_prefix("0x") {
-                Some(digits) => u64::from_str_radix(digits, 16).ok(),
-                None => value.parse().ok(),
-            };
-            let number = number.ok_or_else(|| format!("{value:?} is not a number"))?;
+            let number: u64 = hex::parse_number(value).ok_or_else(|| format!("{value:?} is not a number"))?;
             // A number that is too large for a handle becomes `u32::MAX`, so that it matches no key.
             return Ok(Self::Reference(KeyHandle(u32::try_from(number).unwrap_or(u32::MAX))));
         }
@@ -165,7 +162,7 @@ fn hsm_search(conditions: &[Condition]) -> Option<FindKeys> {
             // An ID that is not `0x` and hexadecimal digits stands for the bytes of its text.
             "id" => require(
                 &mut find.id,
-                key_id::text(&parse_hex(value).unwrap_or_else(|| value.clone().into_bytes())),
+                key_id::text(&hex::parse_prefixed_bytes(value).unwrap_or_else(|| value.clone().into_bytes())),
             )?,
             "class" => require(&mut find.class, class(value)?)?,
             "key-type" => require(&mut find.key_type, key_type(value)?)?,

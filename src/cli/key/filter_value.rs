@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::attributes::parse_flag;
 use super::generate::{Algorithm, CurveName};
-use super::view::parse_hex;
+use crate::hex;
 use protocol::key::Curve;
 
 /// Returns whether an attribute has this value in `view`, the JSON of a key's attributes. The case is ignored.
@@ -27,7 +27,7 @@ pub(super) fn mismatch_note(name: &str, value: &str) -> Option<String> {
     // An ID of `key_mgmt_util` can be any text, so no ID is impossible. But `01ab` was probably meant as `0x01ab`.
     let digits = value.strip_prefix("0x").unwrap_or(value);
     let looks_like_hex = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if name == "id" && looks_like_hex && parse_hex(value).is_none() {
+    if name == "id" && looks_like_hex && hex::parse_prefixed_bytes(value).is_none() {
         return Some(format!("note: attr.id={value} was compared as text; for bytes, write {HEX_FORM}"));
     }
 
@@ -55,8 +55,8 @@ fn parse(name: &str, value: &str) -> Result<Parsed, &'static str> {
     let value = value.trim().to_ascii_lowercase();
     match name {
         "label" | "id" | "class" | "key-type" => Ok(Parsed::Text(value)),
-        "modulus" | "ec-point" => parse_hex(&value).map(Parsed::Bytes).ok_or(HEX_FORM),
-        "check-value" => match parse_hex(&value) {
+        "modulus" | "ec-point" => hex::parse_prefixed_bytes(&value).map(Parsed::Bytes).ok_or(HEX_FORM),
+        "check-value" => match hex::parse_prefixed_bytes(&value) {
             Some(bytes) if bytes.len() == CHECK_VALUE_LENGTH => Ok(Parsed::Bytes(bytes)),
             Some(_) | None => Err("0x and six hexadecimal digits"),
         },
@@ -80,10 +80,6 @@ fn parse(name: &str, value: &str) -> Result<Parsed, &'static str> {
 }
 
 fn parse_exponent(value: &str) -> Option<u64> {
-    match value.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16).ok(),
-        // A leading zero, as in `010001`, is a sign of hexadecimal digits that lack their `0x`.
-        None if value.starts_with('0') => None,
-        None => value.parse().ok(),
-    }
+    // A leading zero, as in `010001`, is a sign of hexadecimal digits that lack their `0x`.
+    if value.starts_with('0') && !value.starts_with("0x") { None } else { hex::parse_number(value) }
 }

@@ -2,8 +2,8 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use super::view::parse_hex;
 use crate::cli::response::CliError;
+use crate::hex;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
 
@@ -152,6 +152,5 @@ impl<T: Args> WithGcm<T> {
 
 /// Parses the hexadecimal value of an option. The prefix `0x` may be left out.
 pub(super) fn hexadecimal(option: &str, value: &str) -> Result<Vec<u8>, CliError> {
-    let with_prefix = if value.starts_with("0x") { value.to_owned() } else { format!("0x{value}") };
-    parse_hex(&with_prefix).ok_or_else(|| CliError(format!("{option} must be 0x and hexadecimal digits")))
+    hex::parse_bytes(value).ok_or_else(|| CliError(format!("{option} must be 0x and hexadecimal digits")))
 }

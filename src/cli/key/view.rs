@@ -14,6 +14,7 @@ use serde::Serialize;
 use crate::cli::response::CliError;
 use crate::cli::session::Session;
 use crate::common::{KeyUsers, KeyVersion};
+use crate::hex;
 use crate::sanitize::shown;
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet};
@@ -120,16 +121,6 @@ pub(super) fn class_name(class: KeyClass) -> &'static str {
     }
 }
 
-/// Formats bytes as `0x…`.
-fn hexadecimal(bytes: &[u8]) -> String {
-    format!("0x{}", HEXLOWER.encode(bytes))
-}
-
-/// Parses `0x…` as bytes.
-pub(super) fn parse_hex(value: &str) -> Option<Vec<u8>> {
-    HEXLOWER_PERMISSIVE.decode(value.strip_prefix("0x")?.as_bytes()).ok()
-}
-
 /// The names of the attributes in the output.
 pub(super) const ATTRIBUTE_NAMES: [&str; 30] = [
     "key-type",
@@ -174,8 +165,8 @@ impl From<&Attributes> for AttributesView {
         Self {
             key_type: type_name(key.key_type),
             label: key.label.clone(),
-            id: hexadecimal(&key_id::bytes(&key.id)),
-            check_value: key.kcv.map(|kcv| hexadecimal(&kcv)),
+            id: hex::format_bytes(&key_id::bytes(&key.id)),
+            check_value: key.kcv.map(|kcv| hex::format_bytes(&kcv)),
             class: class_name(key.class),
             encrypt: key.encrypt,
             decrypt: key.decrypt,
@@ -204,12 +195,12 @@ impl From<&Attributes> for AttributesView {
                 Some(point) => u32::try_from(point.len()).unwrap_or(u32::MAX),
                 None => key.value_len,
             },
-            public_exponent: key.public_exponent.as_deref().filter(|_| is_rsa).map(hexadecimal),
-            modulus: key.modulus.as_deref().filter(|_| is_rsa).map(hexadecimal),
+            public_exponent: key.public_exponent.as_deref().filter(|_| is_rsa).map(hex::format_bytes),
+            modulus: key.modulus.as_deref().filter(|_| is_rsa).map(hex::format_bytes),
             modulus_size_bits: key.modulus_bits.filter(|_| is_rsa),
             ec_point: point
                 .and_then(|point| OctetStringRef::new(point).ok()?.to_der().ok())
-                .map(|der| hexadecimal(&der)),
+                .map(|der| hex::format_bytes(&der)),
             curve: key.curve().map(curve_name),
         }
     }

@@ -14,6 +14,7 @@ use super::{Condition, KeyFilter};
 use crate::cli::approval::{ApprovalOption, submit};
 use crate::cli::response::{CliError, CliResult, success};
 use crate::cli::session::Session;
+use crate::hex;
 use crate::outcome::Origin;
 use client::ops::WrappedKey;
 use protocol::key::{KeyClass, KeyType};
@@ -91,7 +92,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     if has_hyphenated_fields {
         return success(WrappedByRsa { payload_key_reference, wrapping_key_reference, wrapped_key_data });
     }
-    let iv = (!iv.is_empty()).then(|| format!("0x{}", HEXLOWER.encode(&iv)));
+    let iv = (!iv.is_empty()).then(|| hex::format_bytes(&iv));
     success(Wrapped { payload_key_reference, wrapping_key_reference, iv, wrapped_key_data })
 }
 

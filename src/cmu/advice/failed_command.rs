@@ -1,10 +1,10 @@
 //! Finds the users, the key and the servers that a failed command line refers to, so that advice can name them.
 
+use super::forgotten_login::permitted_roles;
 use crate::cmu::arguments::user_ref::UserRef;
 use crate::cmu::arguments::{KEY_HANDLE, SERVER, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE};
 use crate::cmu::{COMMANDS, Command};
 use crate::command::{Argument, Kind, ParsedArgs};
-use protocol::Access;
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
 
@@ -71,17 +71,6 @@ impl<'l> FailedCommand<'l> {
 
     /// Returns the type of user who has to log in for the command, or `None` if the command is not tied to one type.
     pub(super) fn required_user_type(&self) -> Option<UserType> {
-        match self.command.permission?.access {
-            // `Overseer` admits a CO or the built-in appliance user (AU), but nobody can log in as the AU.
-            Access::Officer | Access::Overseer => Some(UserType::Co),
-            Access::CryptoUser => Some(UserType::Cu),
-            Access::Public
-            | Access::Anyone
-            | Access::LoggedIn
-            | Access::OfficerOrSelf
-            | Access::Oneself
-            | Access::User
-            | Access::ByAttribute => None,
-        }
+        permitted_roles(self.command.permission?.access).first().copied()
     }
 }

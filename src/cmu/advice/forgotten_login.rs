@@ -38,9 +38,9 @@ pub(in crate::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
     }
 }
 
-/// Returns the types of user who may run a command that is only for COs or only for CUs, whatever its arguments. The
-/// hint names the first type. For any other command, the list is empty.
-fn permitted_roles(access: Access) -> &'static [UserType] {
+/// Returns the types of user who may run a command that is only for COs or only for CUs, whatever its arguments. Advice
+/// names the first type. For any other command, the list is empty.
+pub(super) fn permitted_roles(access: Access) -> &'static [UserType] {
     match access {
         Access::Officer => &[UserType::Co],
         Access::Overseer => &[UserType::Co, UserType::Au],

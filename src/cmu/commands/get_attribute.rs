@@ -7,6 +7,7 @@ use crate::cmu::fan_out::report::Report;
 use crate::cmu::{Action, Command, Session, Stop};
 use crate::command::Permission;
 use crate::common::{OutputFile, printed, random_attributes, wrap_digits};
+use crate::hex;
 use crate::outcome::Origin;
 use crate::sanitize::shown;
 use client::cluster::Server;
@@ -90,12 +91,8 @@ fn format_listed(value: &Value) -> String {
         Value::Byte(byte) => format!("{byte:#04x}"),
         Value::Number(number) => format!("{number:#010x}"),
         Value::Text(text) => shown(text).into_owned(),
-        Value::Bytes(bytes) => wrap_digits(&format!("0x{}", format_hex(bytes))),
+        Value::Bytes(bytes) => wrap_digits(&hex::format_bytes(bytes)),
     }
-}
-
-fn format_hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

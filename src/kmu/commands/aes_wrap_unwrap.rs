@@ -4,6 +4,7 @@
 use zeroize::Zeroizing;
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
+use crate::hex;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::transport::{
@@ -204,8 +205,7 @@ fn iv_warning(iv: Option<&str>) -> Result<&'static str, Stop> {
     let Some(word) = iv else {
         return Ok("\n\tWarning: IV (-i) is missing.\n\t\t 0xA6A6A6A6A6A6A6A6 is considered as default IV\n");
     };
-    let digits = word.strip_prefix("0x").unwrap_or(word);
-    let Ok(bytes) = data_encoding::HEXUPPER_PERMISSIVE.decode(digits.as_bytes()) else {
+    let Some(bytes) = hex::parse_bytes(word) else {
         return Err(Stop::failed(line(&format!("Error: The IV {word} is not hexadecimal"))));
     };
     match bytes.len() {

@@ -1,6 +1,7 @@
 //! The `Error2String` command of `key_mgmt_util` (KMU), which shows the message for a result code.
 
 use crate::command::{Argument, Kind};
+use crate::hex;
 use crate::kmu::frame::line;
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Code, Command, Session};
@@ -15,10 +16,8 @@ pub(super) static COMMAND: Command = Command {
     permission: None,
     build: |args| {
         let word = args.word(&RESPONSE)?;
-        let number = match word.strip_prefix("0x") {
-            Some(digits) => u32::from_str_radix(digits, 16).ok(),
-            None => Some(args.number(&RESPONSE)?),
-        };
+        let number =
+            if word.starts_with("0x") { hex::parse_number(word) } else { Some(args.number(&RESPONSE)?) };
         let number = number.ok_or_else(|| args.invalid(&RESPONSE, word, "a response code"))?;
         Ok(Box::new(Error2String { code: Code(number) }))
     },

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use crate::command::{Argument, Kind, ParsedArgs, Permission, UsageError};
+use crate::hex;
 use crate::kmu::session::{any_success, states};
 use crate::kmu::stop::{CommandOutput, Stop, finish};
 use crate::kmu::{Action, Code, Command, Session};
@@ -130,22 +131,7 @@ fn read_modulus(path: &Path) -> Option<Vec<u8>> {
 /// The maximum size of a modulus file, in bytes.
 const MAX_MODULUS: u64 = 64 * 1024;
 
-/// Decodes hex digits in either case, with an optional `0x` prefix.
+/// Decodes at least one byte of hexadecimal digits.
 fn decode_hex(text: &str) -> Option<Vec<u8>> {
-    let digits = text.strip_prefix("0x").unwrap_or(text);
-    HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).ok().filter(|bytes| !bytes.is_empty())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::decode_hex;
-
-    #[test]
-    fn hex_has_whole_bytes_in_either_case() {
-        assert_eq!(decode_hex("0xC33cBD"), Some(vec![0xc3, 0x3c, 0xbd]));
-        assert_eq!(decode_hex("001aff"), Some(vec![0, 0x1a, 0xff]));
-        for invalid in ["", "0x", "abc", "xy", "+1", "\u{e4}"] {
-            assert_eq!(decode_hex(invalid), None, "{invalid}");
-        }
-    }
+    hex::parse_bytes(text).filter(|bytes| !bytes.is_empty())
 }

@@ -6,6 +6,7 @@ use data_encoding::HEXLOWER;
 
 use crate::command::{Argument, Kind, Permission};
 use crate::common::{printed, random_attributes};
+use crate::hex;
 use crate::kmu::attest::{ATTEST, attest};
 use crate::kmu::stop::{CommandOutput, Stop};
 use crate::kmu::{Action, Build, Code, Command, Session};
@@ -133,7 +134,7 @@ fn format_in_full_dump(build: Build, value: &Value, attribute: Attribute) -> Str
         Value::Number(number) => format!("0x{number:08x}"),
         Value::Text(text) => shown(text).into_owned(),
         Value::Bytes(bytes) if attribute == Attribute::Modulus => build.modulus(&HEXLOWER.encode(bytes)),
-        Value::Bytes(bytes) => format!("0x{}", HEXLOWER.encode(bytes)),
+        Value::Bytes(bytes) => hex::format_bytes(bytes),
     }
 }
 

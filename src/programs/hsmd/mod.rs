@@ -3,7 +3,6 @@
 mod audit;
 mod backup;
 mod child;
-mod clone_options;
 mod cluster;
 mod daemon;
 mod detach;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use files::shell_argument;
 use hsmd::provisioning::backup::Backup;
+use hsmd::provisioning::placement::free_clone_options;
 use hsmd::provisioning::restore::{RestoreError, RestoreOptions, restore};
 use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
@@ -14,7 +15,7 @@ use super::next;
 use super::path_argument::check_new_path;
 use super::rescue::may_need_rescue;
 use super::taken_address::retry_when_free;
-use super::{backup, clone_options, ignore_signals, warn_of};
+use super::{backup, ignore_signals, warn_of};
 use crate::common::{RESCUE_FIRST, stop_command};
 
 #[derive(clap::Args)]
@@ -74,7 +75,7 @@ fn addresses_of(backup: &Backup) -> impl Iterator<Item = SocketAddr> {
 impl RestoreArguments {
     /// Returns the error that says how to create the cluster at other addresses.
     fn address_in_use(&self, address: SocketAddr, backup: &Backup) -> HsmdError {
-        let Some(options) = clone_options::find(&self.dir, backup, self.first_node) else {
+        let Some(options) = free_clone_options(&self.dir, backup, self.first_node) else {
             return RestoreError::AddressInUse(address).into();
         };
         let [dir, file] = [&self.dir, &self.file].map(shell_argument);

@@ -11,6 +11,7 @@ use protocol::key::KeyHandle;
 use super::pattern::{Bindings, names};
 use super::tolerance::advice;
 use super::whole::{Change, removed_lines};
+use crate::hex;
 use crate::testbed::is_encoded;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::form::Guess;
@@ -46,11 +47,7 @@ pub(crate) fn is_promptless(line: &str, output: &Output, guess: Guess) -> bool {
 /// `cloudhsm-cli` calls a handle a `key-reference`.
 pub(super) fn has_other_handle(line: &str, command: &Command) -> bool {
     let handles: Vec<KeyHandle> = command.result.new_keys().collect();
-    let number = |word: &str| match word.strip_prefix("0x") {
-        Some(digits) => u64::from_str_radix(digits, 16).ok(),
-        None => word.parse().ok(),
-    };
-    let mut numbers = line.split(|it: char| !it.is_ascii_alphanumeric()).filter_map(number);
+    let mut numbers = line.split(|it: char| !it.is_ascii_alphanumeric()).filter_map(hex::parse_number::<u64>);
     !handles.is_empty()
         && (line.to_lowercase().contains("handle") || line.contains("key-reference"))
         && numbers.any(|number| handles.iter().all(|handle| u64::from(handle.0) != number))

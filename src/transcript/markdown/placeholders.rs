@@ -9,8 +9,8 @@ use std::collections::{HashMap, HashSet};
 use std::env;
 use std::ops::Range;
 
-use hsm::FIRST_PASSWORD;
 use protocol::Secret;
+use protocol::user::FIRST_PASSWORD;
 
 use crate::cli::Quoting;
 use crate::console::is_password_flag;

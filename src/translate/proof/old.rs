@@ -15,7 +15,7 @@ use crate::testbed::{SessionOptions, Site};
 use crate::translate::source::{Command, Session};
 use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
-use hsm::FIRST_PASSWORD;
+use protocol::user::FIRST_PASSWORD;
 use protocol::user::UserId;
 
 /// The result of running one command.

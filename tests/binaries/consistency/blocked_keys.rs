@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use hsm::{Event, MAX_KEYS, OfferedKey};
+use hsm::{Event, OfferedKey};
 use hsmd::storage::directory::HsmDirectory;
+use protocol::key::MAX_KEYS;
 use protocol::key::{HANDLES_PER_NODE, KeyHandle};
 use serde_json::Value;
 use testutils::cluster::Cluster;

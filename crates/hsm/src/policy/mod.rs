@@ -5,9 +5,11 @@
 
 mod facts;
 
-use super::{Event, Hsm, MAX_KEYS, MAX_USERS};
+use super::{Event, Hsm};
 use facts::{Facts, HSM1_KEYS, HSM1_USERS};
+use protocol::key::MAX_KEYS;
 use protocol::restriction::{Checker, RESTRICTIONS, Restriction};
+use protocol::user::MAX_USERS;
 use protocol::{ClusterType, Refusal, Request};
 
 impl Hsm {

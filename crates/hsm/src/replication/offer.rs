@@ -15,9 +15,10 @@ use super::order::VersionOrder;
 use super::version::Version;
 use crate::audit::{AuditHead, KeyField, LOGIN, LOGOUT, Opcode};
 use crate::idempotency::CommittedOperation;
-use crate::{AuditedCommand, CopiedKey, Event, Hsm, Key, MAX_KEYS, SessionId};
+use crate::{AuditedCommand, CopiedKey, Event, Hsm, Key, SessionId};
 use protocol::Refusal;
 use protocol::key::KeyHandle;
+use protocol::key::MAX_KEYS;
 use protocol::user::UserType;
 
 /// A version of a key that another HSM offers. `K` is the form of the key itself, such as a [`CopiedKey`].

@@ -60,7 +60,7 @@ const CONCURRENCY: usize = 2;
 const IDLE_TIME: Duration = Duration::from_secs(10);
 
 /// Once this many users are remembered, the users without recent hashes are forgotten.
-const MAX_USERS: usize = 1024;
+const MAX_REMEMBERED: usize = 1024;
 
 /// The queue of this process.
 pub(super) static HASH_QUEUE: LazyLock<HashQueue> = LazyLock::new(HashQueue::new);
@@ -121,7 +121,7 @@ impl QueueState {
         };
         let (position, _) = self.waiting.iter().enumerate().min_by_key(rank)?;
         let next = self.waiting.remove(position);
-        if self.users.len() >= MAX_USERS {
+        if self.users.len() >= MAX_REMEMBERED {
             self.users.retain(|_, recent| recent.count(now) > 0);
         }
         self.users.entry(next.requester.user.clone()).or_default().add(now);

@@ -14,7 +14,7 @@ use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, NewCluster, Options};
 use super::pki::CaChoice;
-use super::placement::{Neighbours, sockets};
+use super::placement::{Neighbours, new_clone, sockets};
 use super::relatives::relatives;
 use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
@@ -131,15 +131,7 @@ fn choose_addresses(
 ) -> Result<NewCluster, CloneError> {
     let port = wanted.port.unwrap_or(PORT);
     let net = wanted.net.unwrap_or_else(|| neighbours.free_net(port));
-    // A clone keeps the cost of password hashes and the CA of its source, so the last two values are not used.
-    let cluster = NewCluster {
-        nodes,
-        net,
-        port,
-        names: Names::Random,
-        password_hash: HashCost::default(),
-        vouching: CaChoice::MadeHere,
-    };
+    let cluster = new_clone(nodes, net, port);
 
     // If the user has named a net that is taken, another net is the remedy, and not another port. That does not hold if
     // another cluster listens on all interfaces.

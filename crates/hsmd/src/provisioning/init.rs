@@ -20,8 +20,9 @@ use crate::storage::settings::{HashCost, Settings};
 use crate::storage::store::{Store, StoreError};
 use crate::storage::vault::{Family, Vault, random_key};
 use hsm::audit::AuditRecord;
-use hsm::{Event, FIRST_PASSWORD, Identity, PasswordHash, User, UserName};
+use hsm::{Event, Identity, PasswordHash, User, UserName};
 use protocol::device::Member;
+use protocol::user::FIRST_PASSWORD;
 use protocol::user::{UserId, UserType};
 use protocol::{ClusterType, Refusal, Secret};
 

@@ -38,6 +38,6 @@ pub mod unlock;
 pub mod zeroize;
 
 /// The warning that must precede any advice to stop an HSM whose files may have been replaced.
-const RESCUE_FIRST: &str = "If an HSM's files were deleted or replaced while it ran, its latest users and keys \
+pub const RESCUE_FIRST: &str = "If an HSM's files were deleted or replaced while it ran, its latest users and keys \
     may exist only in its process, and are lost when that ends; to rescue them first, see \
     \"Deleted and replaced stores\" in the manual's repairs.md";

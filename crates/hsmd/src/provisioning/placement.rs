@@ -3,15 +3,17 @@
 //! It also warns if a running program has an address of a cluster that is no clone.
 
 use std::iter;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use super::addresses::{Addresses, is_in_use};
 use super::backup::Backup;
 use super::clone::next_node_id;
-use super::init::{InitError, NewCluster, Options, members};
+use super::init::{InitError, Names, NewCluster, Options, members};
+use super::pki::CaChoice;
 use super::relatives::{Relative, describe_taken_nodes, relatives};
 use crate::storage::directory::CONFIG;
+use crate::storage::settings::{HashCost, Settings};
 use files::shell_argument;
 use protocol::device::Member;
 use protocol::message::PORT;
@@ -42,6 +44,57 @@ pub fn collision_warning(
     let source = &backup.settings;
     let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
     neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
+}
+
+/// Returns options of `hsmd cluster init --from-backup`, such as `--nodes 3 --net 127.0.2.0 --first-node 3`, for a clone
+/// in `dir` that can run beside its source. Returns `None` if no addresses are free. `first_node` is the user's own
+/// choice, which is kept.
+#[must_use]
+pub fn free_clone_options(dir: &Path, backup: &Backup, first_node: Option<u32>) -> Option<String> {
+    let source = &backup.settings;
+    let nodes = u32::try_from(source.members.len()).ok()?;
+    let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
+    let options = Options { host: host_to_keep(source), ..Options::default() };
+    let port = if options.host.is_none() { source.members.first()?.port } else { PORT };
+    let clone =
+        neighbours.on_free_port(&new_clone(nodes, neighbours.free_net(port), port), None, &options)?;
+
+    let place = match &options.host {
+        Some(host) => format!("--host {}", shell_argument(host)),
+        None => format!("--net {}", clone.net),
+    };
+    let port = if clone.port == PORT { String::new() } else { format!(" --port {}", clone.port) };
+    let first_node = first_node.unwrap_or_else(|| neighbours.first_free_node(nodes));
+    Some(format!("--nodes {nodes} {place}{port} --first-node {first_node}"))
+}
+
+/// Returns the host that all HSMs of the source share, if the clone should have that host too, because its clients may
+/// reach no other.
+fn host_to_keep(Settings { members, listen, .. }: &Settings) -> Option<String> {
+    let host = &members.first()?.hostname;
+    let is_shared = members.iter().all(|member| member.hostname == *host);
+    let is_suitable = match host.parse::<IpAddr>() {
+        Ok(address) if address.is_unspecified() => false,
+        // The clone of a single HSM at an address such as 127.0.1.1 can have a net of its own.
+        Ok(address) if address.is_loopback() => members.len() > 1 || address == Ipv4Addr::LOCALHOST,
+        Err(_) if host.eq_ignore_ascii_case("localhost") => true,
+        // With any other `--host`, the clone listens on all interfaces. It must not be more exposed than its source.
+        Ok(_) | Err(_) => listen.ip().is_unspecified(),
+    };
+    (is_shared && is_suitable).then(|| host.clone())
+}
+
+/// Returns the parameters of a clone at these addresses.
+pub(super) fn new_clone(nodes: u32, net: Ipv4Addr, port: u16) -> NewCluster {
+    // A clone keeps the cost of password hashes and the CA of its source, so the last two values are not used.
+    NewCluster {
+        nodes,
+        net,
+        port,
+        names: Names::Random,
+        password_hash: HashCost::default(),
+        vouching: CaChoice::MadeHere,
+    }
 }
 
 /// Returns a warning if a program listens at an address of the cluster that [`cluster`](super::init::cluster)

@@ -11,7 +11,9 @@ use super::inventory::{Inventory, Name};
 use crate::common::{has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::KeyHandle;
+use protocol::key::MAX_KEYS;
 use protocol::masked::OnConflict;
+use protocol::user::MAX_USERS;
 use protocol::user::{UserId, UserType};
 
 /// The part of a server's contents to copy.
@@ -67,11 +69,6 @@ pub(in crate::cmu) enum Items {
     Users(Vec<Name>),
     Keys(Vec<KeyHandle>),
 }
-
-/// The number of users that an HSM can hold.
-const MAX_USERS: usize = 1024;
-/// The number of keys that an HSM can hold.
-const MAX_KEYS: usize = 16_666;
 
 /// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
 pub(in crate::cmu) fn plan_copies(
