@@ -26,7 +26,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 46] = [
+const RELEASES: [&str; 48] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -90,6 +90,9 @@ const RELEASES: [&str; 46] = [
     // 1.14.3, whose histories name operations.
     "2fb7fbe",
     "2fb7fbe-killed",
+    // 1.14.5
+    "4069609",
+    "4069609-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
@@ -320,6 +323,28 @@ fn assert_backups_are_restored(releases: &[&str]) {
             stop(daemon);
         }
     }
+}
+
+/// `tests/earlier/make-p224` created the fixture. Signatures on this curve are deterministic.
+#[test]
+fn a_stored_p224_key_signs_as_it_did() {
+    let fixture = Fixture::of("4069609-p224");
+    let _daemon = fixture.run("cluster");
+    let [message, signature, public, new_signature, new_public] =
+        ["data/message", "data/signature", "data/public.pem", "signature", "public.pem"]
+            .map(|name| fixture.path(name));
+
+    fixture.keys(
+        "cluster",
+        &[
+            format!("verify -f {} -s {} -k 6 -m 17", utf8(&message), utf8(&signature)),
+            format!("sign -f {} -k 7 -m 17 -out {}", utf8(&message), utf8(&new_signature)),
+            format!("exportPubKey -k 6 -out {}", utf8(&new_public)),
+        ],
+    );
+
+    assert_eq!(fs::read(new_signature).unwrap(), fs::read(signature).unwrap());
+    assert_eq!(fs::read_to_string(new_public).unwrap().trim(), fs::read_to_string(public).unwrap().trim());
 }
 
 /// The backup has the history as that release encoded it, and the store has the events from which this release derives
