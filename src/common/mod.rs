@@ -36,7 +36,6 @@ pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_t
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use reason::without_kind;
 #[cfg(feature = "service")]
-pub(crate) use rescue::RESCUE_FIRST;
 pub(crate) use rescue::store_failure_hint;
 pub(crate) use similar::{did_you_mean, similar_user};
 pub(crate) use start::{start_advice, start_advice_after};

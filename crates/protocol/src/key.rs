@@ -12,6 +12,9 @@ pub use super::signature::{Hash, MAX_MESSAGE, Sign, SignMechanism, SignScheme, S
 pub use super::template::{KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
 use super::user::UserId;
 
+/// The maximum number of keys on an HSM.
+pub const MAX_KEYS: usize = 16_666;
+
 /// The type and size of a key to generate.
 ///
 /// New variants must be appended: their order is the wire format.

@@ -1,26 +1,23 @@
 //! `hsmd service --check`: a health check for places without an HTTP client, such as the container image.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
-use std::time::Duration;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use crate::http::{exchange, reason};
+use hyper::Request;
+
+use crate::http::exchange;
+use files::os_error_text;
 
 /// A failed health check.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum HealthCheckError {
-    #[error("{0}: {error}", error = reason(.1))]
+    #[error("{0}: {error}", error = os_error_text(.1))]
     Unreachable(SocketAddr, io::Error),
     /// The service's description of its unhealthy HSMs.
     #[error("{0}")]
-    #[doc(alias = "Unhealthy")]
-    Troubles(String),
+    Unhealthy(String),
 }
-
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-
-const REQUEST: &str = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
 /// Checks the health of the service that listens on an address.
 ///
@@ -29,10 +26,13 @@ const REQUEST: &str = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: cl
 /// Fails if the service does not respond or reports an unhealthy HSM.
 pub fn check(listen: SocketAddr) -> Result<(), HealthCheckError> {
     let address = address_to_connect_to(listen);
-    let response = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)
-        .and_then(|tcp| exchange(tcp, REQUEST.as_bytes()));
+    let request = Request::get("/health").header("host", "localhost").body(String::new());
+    let response = request.map_err(io::Error::other).and_then(|request| exchange(address, request));
     let response = response.map_err(|error| HealthCheckError::Unreachable(address, error))?;
-    if response.is_ok { Ok(()) } else { Err(HealthCheckError::Troubles(response.body.trim_end().to_owned())) }
+    if response.status().is_success() {
+        return Ok(());
+    }
+    Err(HealthCheckError::Unhealthy(String::from_utf8_lossy(response.body()).trim_end().to_owned()))
 }
 
 /// Returns the address at which a listener can be reached. A wildcard address, such as 0.0.0.0, becomes the loopback

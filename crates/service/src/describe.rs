@@ -2,17 +2,18 @@
 //! configuration files, use it to find the addresses of a cluster's HSMs from the cluster's ID.
 
 use std::io;
-use std::net::TcpStream;
 use std::time::SystemTime;
 
 use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{SignableBody, SignableRequest, SigningSettings, sign};
 use aws_sigv4::sign::v4::SigningParams;
+use hyper::Request;
 use serde_json::{Value, json};
 
-use crate::http::{exchange, reason};
+use crate::http::exchange;
 use crate::model::names::{ClusterId, Region};
 use crate::profile::{ProfileError, configured_region, variable};
+use files::os_error_text;
 
 /// The service and region in which to look up a cluster.
 pub struct ClusterLookup {
@@ -30,7 +31,7 @@ pub enum DescribeError {
         "{0}: not the address of an `hsmd service`, such as {DEFAULT_ENDPOINT}; AWS is not contacted, because its HSMs use another protocol"
     )]
     Endpoint(String),
-    #[error("{0}: {error}; does `hsmd service` run there?", error = reason(.1))]
+    #[error("{0}: {error}; does `hsmd service` run there?", error = os_error_text(.1))]
     Unreachable(String, io::Error),
     #[error("the credentials of the environment cannot sign a request")]
     Credentials,
@@ -108,36 +109,38 @@ fn describe(
     let host = host.ok_or_else(|| DescribeError::Endpoint(endpoint.to_owned()))?;
 
     let body = json!({ "Filters": { "clusterIds": [cluster] } }).to_string();
-    let request = request(host, &body, region, credentials)?;
-    let response = TcpStream::connect(host).and_then(|tcp| exchange(tcp, request.as_bytes()));
-    let response = response.map_err(|error| DescribeError::Unreachable(endpoint.to_owned(), error))?;
+    let request = request(host, body, region, credentials)?;
+    let response =
+        exchange(host, request).map_err(|error| DescribeError::Unreachable(endpoint.to_owned(), error))?;
 
-    let document: Value = serde_json::from_str(&response.body).unwrap_or_default();
-    if !response.is_ok {
+    let document: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+    if !response.status().is_success() {
         let message = document.get("Message").or_else(|| document.get("message")).and_then(Value::as_str);
         let message = message.unwrap_or("the request was refused");
         return Err(DescribeError::Refused(endpoint.to_owned(), message.to_owned()));
     }
-    Ok(document.pointer("/Clusters/0").cloned())
+    // Another program may listen there, and its response says nothing about the cluster.
+    let clusters = document.get("Clusters").ok_or_else(|| DescribeError::Endpoint(endpoint.to_owned()))?;
+    Ok(clusters.get(0).cloned())
 }
 
 /// Builds the request, and signs it for the region if there are credentials. An unsigned request names no region.
 fn request(
     host: &str,
-    body: &str,
+    body: String,
     region: &Region,
     credentials: Option<Credentials>,
-) -> Result<String, DescribeError> {
+) -> Result<Request<String>, DescribeError> {
     let headers = [
         ("host", host),
         ("content-type", "application/x-amz-json-1.1"),
         // `BaldrApiService` is the name of the CloudHSM API in AWS's protocol.
         ("x-amz-target", "BaldrApiService.DescribeClusters"),
     ];
-    let mut head = "POST / HTTP/1.1\r\nConnection: close\r\n".to_owned();
-    let mut add_header = |name: &str, value: &str| head.push_str(&format!("{name}: {value}\r\n"));
-    headers.iter().for_each(|(name, value)| add_header(name, value));
-    add_header("content-length", &body.len().to_string());
+    let mut request = Request::post("/");
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
 
     if let Some(credentials) = credentials {
         let identity = credentials.into();
@@ -155,9 +158,10 @@ fn request(
                 let request = SignableRequest::new("POST", &url, headers.into_iter(), body).ok()?;
                 Some(sign(request, &parameters.into()).ok()?.into_parts().0)
             });
-        let signing_instructions = signing_instructions.ok_or(DescribeError::Credentials)?;
-        signing_instructions.headers().for_each(|(name, value)| add_header(name, value));
+        for (name, value) in signing_instructions.ok_or(DescribeError::Credentials)?.headers() {
+            request = request.header(name, value);
+        }
     }
 
-    Ok(format!("{head}\r\n{body}"))
+    request.body(body).map_err(|_| DescribeError::Endpoint(format!("http://{host}")))
 }

@@ -1,37 +1,35 @@
-//! A minimal HTTP client, with which `check` and `describe` send their requests to `hsmd service`.
+//! The HTTP client with which `check` and `describe` send their requests to `hsmd service`.
 
-use std::io::{self, Read, Write};
-use std::net::TcpStream;
+use std::io;
 use std::time::Duration;
 
-use files::os_error_text;
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::client::conn::http1;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use tokio::net::{TcpStream, ToSocketAddrs};
+use tokio::runtime;
+use tokio::time::timeout;
 
-/// The timeout of each read and write.
-const TIMEOUT: Duration = Duration::from_secs(5);
+/// The time limit of a whole exchange.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The size limit of a response, in bytes.
-const MAX_RESPONSE: u64 = 4 * 1024 * 1024;
+/// The size limit of a response's body, in bytes.
+const MAX_BODY: usize = 4 * 1024 * 1024;
 
-/// A response, without its headers.
-pub(crate) struct Response {
-    /// Whether the status is 200.
-    pub(crate) is_ok: bool,
-    pub(crate) body: String,
-}
+/// Sends one request on a new connection, and waits for the whole response.
+pub(crate) fn exchange(address: impl ToSocketAddrs, request: Request<String>) -> io::Result<Response<Bytes>> {
+    let exchange = async {
+        let tcp = TokioIo::new(TcpStream::connect(address).await?);
+        let (mut sender, connection) = http1::handshake(tcp).await.map_err(io::Error::other)?;
+        tokio::spawn(connection);
 
-/// Sends a request and reads until the server closes, so the request must have `Connection: close`.
-pub(crate) fn exchange(mut tcp: TcpStream, request: &[u8]) -> io::Result<Response> {
-    tcp.set_read_timeout(Some(TIMEOUT))?;
-    tcp.set_write_timeout(Some(TIMEOUT))?;
-    tcp.write_all(request)?;
-    let mut response = Vec::new();
-    tcp.take(MAX_RESPONSE).read_to_end(&mut response)?;
-    let response = String::from_utf8_lossy(&response);
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or((&response, ""));
-    Ok(Response { is_ok: head.starts_with("HTTP/1.1 200 "), body: body.to_owned() })
-}
-
-/// Returns an error's message without the error number.
-pub(crate) fn reason(error: &io::Error) -> String {
-    os_error_text(error).to_string()
+        let response = sender.send_request(request.map(Full::<Bytes>::from)).await;
+        let (head, body) = response.map_err(io::Error::other)?.into_parts();
+        let body = Limited::new(body, MAX_BODY).collect().await.map_err(io::Error::other)?;
+        Ok(Response::from_parts(head, body.to_bytes()))
+    };
+    let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
+    runtime.block_on(async { timeout(TIMEOUT, exchange).await? })
 }

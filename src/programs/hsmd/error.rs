@@ -28,9 +28,9 @@ use super::daemon::DaemonError;
 use super::running::ControlError;
 use super::script::ScriptDefect;
 use super::taken_address::LIST_DAEMONS;
-use crate::common::RESCUE_FIRST;
 use crate::dev::ClusterModeError;
 use crate::testbed::{FAULTS, TestbedError};
+use hsmd::provisioning::RESCUE_FIRST;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HsmdError {

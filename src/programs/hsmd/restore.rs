@@ -16,7 +16,8 @@ use super::path_argument::check_new_path;
 use super::rescue::may_need_rescue;
 use super::taken_address::retry_when_free;
 use super::{backup, ignore_signals, warn_of};
-use crate::common::{RESCUE_FIRST, stop_command};
+use crate::common::stop_command;
+use hsmd::provisioning::RESCUE_FIRST;
 
 #[derive(clap::Args)]
 #[command(

@@ -13,7 +13,7 @@ use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_se
 use tokio::net::TcpSocket;
 
 use super::output::report;
-use crate::common::RESCUE_FIRST;
+use hsmd::provisioning::RESCUE_FIRST;
 
 /// The advice for an address that stays taken.
 pub(super) const LIST_DAEMONS: &str = "`pgrep -af 'hsmd run'` lists the daemons that are running";

@@ -56,7 +56,7 @@ impl Mask {
         let mut answers_due = 0;
         let mut searched = HashSet::new();
         // Join continued lines, because a password may stand in the line below its flag.
-        let text = files::with_line_feeds(text).replace("\\\n>", " ").replace("\\\n", " ");
+        let text = files::with_line_feeds(&text).replace("\\\n>", " ").replace("\\\n", " ");
 
         for line in text.lines() {
             // Below a command that prompts for a password, a line with a single word may be the answer.

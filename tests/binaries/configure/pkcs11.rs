@@ -1,7 +1,9 @@
 //! `configure-pkcs11` and the configuration tools of the other components.
 
-use std::fs;
+use std::io::{self, Read, Write};
+use std::net::TcpListener;
 use std::path::Path;
+use std::{fs, thread};
 
 use serde_json::{Value, json};
 use testutils::environment::clean_command;
@@ -90,6 +92,37 @@ fn a_missing_or_last_cluster_cannot_be_removed() {
         ["--cluster-id", "cluster-22222222222", "--endpoint", "https://cloudhsmv2.us-east-1.amazonaws.com"];
     let error = configure(&file, &arguments).with_code(1).stderr;
     assert!(error.contains("not the address of an `hsmd service`"), "{error}");
+}
+
+/// Returns the endpoint of a server that gives one response, as a proxy before the service could.
+fn responding(response: String) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    thread::spawn(move || {
+        let (mut tcp, _) = listener.accept().unwrap();
+        assert!(tcp.read(&mut [0; 4096]).unwrap() > 0);
+        tcp.write_all(response.as_bytes()).unwrap();
+        io::copy(&mut tcp, &mut io::sink())
+    });
+    endpoint
+}
+
+#[test]
+fn a_chunked_response_is_read_and_another_programs_is_not_believed() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("cloudhsm-pkcs11.cfg");
+    fs::write(&file, TEMPLATE).unwrap();
+    let look_up = |parts: &[&str]| {
+        let chunks: String = parts.iter().map(|part| format!("{:x}\r\n{part}\r\n", part.len())).collect();
+        let endpoint =
+            responding(format!("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}0\r\n\r\n"));
+        configure(&file, &["--cluster-id", "cluster-22222222222", "--endpoint", &endpoint])
+    };
+
+    look_up(&[r#"{"Clusters": [{"Hsms": [{"En"#, r#"iIp": "127.0.7.7"}]}]}"#]).with_code(0);
+    assert!(fs::read_to_string(&file).unwrap().contains("127.0.7.7"));
+    assert!(look_up(&[r#"{"Clusters": []}"#]).with_code(1).stderr.contains("has no HSM"));
+    assert!(look_up(&["<html>"]).with_code(1).stderr.contains("not the address of an `hsmd service`"));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::line::{self, parse_hash, to_ascii_json};
 use super::log::{Log, LogError};
 use crate::storage::private_files::{NewFile, WriteError};
-use files::{AccessError, ReadError, Text, os_error_text, unreadable};
+use files::{AccessError, ReadError, os_error_text, unreadable};
 use hsm::audit::{AuditHead, ChainError};
 
 /// The bounds of a segment of the audit log.

@@ -12,15 +12,13 @@ use super::backup::{BackupDefect, read_hsm};
 use super::clone::clone_cluster;
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
-use super::init::{InitError, MAX_NODES, Names, NewCluster, Options};
-use super::pki::CaChoice;
+use super::init::{InitError, MAX_NODES, NewCluster, Options};
 use super::placement::{Neighbours, new_clone, sockets};
 use super::relatives::relatives;
 use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
 };
 use crate::storage::private_files::parent;
-use crate::storage::settings::HashCost;
 use files::shell_argument;
 use hsm::Hsm;
 use protocol::device::Member;

@@ -5,7 +5,7 @@ use der::asn1::{BitStringRef, OctetStringRef};
 use der::{Decode, Encode};
 use p224::ecdsa::signature::hazmat::{PrehashSigner, PrehashVerifier};
 use p224::ecdsa::{Signature, SigningKey, VerifyingKey};
-use p224::elliptic_curve::sec1::ToEncodedPoint;
+use p224::elliptic_curve::sec1::ToSec1Point;
 use p224::{PublicKey, SecretKey};
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
@@ -88,7 +88,7 @@ impl Public {
 
     /// Returns the uncompressed point.
     pub(super) fn point(&self) -> Vec<u8> {
-        self.0.to_encoded_point(false).as_bytes().to_vec()
+        self.0.to_sec1_point(false).as_bytes().to_vec()
     }
 
     pub(super) fn spki(&self) -> Result<Vec<u8>, InvalidKeyError> {
