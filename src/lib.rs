@@ -1,23 +1,16 @@
 //! The CloudHSM management console, and the software HSM that it manages.
 //!
 //! Three tools read commands at a prompt. The two *old tools* follow those of AWS's Client SDK 3: `cloudhsm_mgmt_util`
-//! (the management console, or [`cmu`]) and `key_mgmt_util` ([`kmu`]). The third is Client SDK 5's `cloudhsm-cli`. The
-//! module [`console`] is not the management console, but the input and output of all three tools.
+//! (the management console, or CMU) and `key_mgmt_util` (KMU). The third is Client SDK 5's `cloudhsm-cli`.
 //!
 //! The [tour in `CONTRIBUTING.md`](../CONTRIBUTING.md#one-command-from-its-line-to-the-hsms-and-back) follows one command
 //! from its line to the HSMs and back.
 //!
-//! # Stability
+//! # For Rust programs
 //!
-//! [`client`], [`cluster`], [`config`] and [`protocol`] are stable, together with the types in their signatures, such as
-//! [`interrupt::Interrupt`] and [`wire::Limits`]. [`client`] treats a cluster as one HSM, and generates, finds and uses
-//! keys. [`cluster`] addresses each server separately. The `examples` directory has complete programs.
-//!
-//! Stable modules only grow: a renamed item keeps a deprecated alias. Enums may gain variants, and structs that only this
-//! library creates may gain fields.
-//!
-//! The other modules exist for this project's own programs. Their public items keep their paths and names, too, but their
-//! behaviour follows the needs of those programs. Build your own programs on the stable modules.
+//! [`client`] treats a cluster as one HSM, and generates, finds and uses keys. [`cluster`] addresses each server
+//! separately. [`config`] reads the configuration files, and [`protocol`] has the operations. Their signatures also use
+//! types of [`interrupt`] and [`wire`]. The `examples` directory has complete programs.
 //!
 //! # Layout
 //!
@@ -26,75 +19,63 @@
 //! those on the right.
 //!
 //! ```text
-//!  cloudhsm_mgmt_util ─ shell ─ cmu ─┬─ client ─┬─ wire ──┐
-//!  key_mgmt_util ────────┤├──── kmu ─┤          ├─ crypto ┤
-//!  cloudhsm-cli ─────────┘└──── cli ─┤          │         │
-//!              pkcs11, openssl, jce ─┘          │         ├─ protocol
-//!                               hsmd ─┬─────────┘         │
-//!                            service ─┘└──────── hsm ─────┘
+//!  cloudhsm_mgmt_util ─┬─ runner ─ tools ─┬─ client ─┬─ wire ──┐
+//!  key_mgmt_util ──────┤                  │          ├─ crypto ┤
+//!  cloudhsm-cli ───────┘                  │          │         │
+//!                   pkcs11, openssl, jce ─┘          │         ├─ protocol
+//!                                    hsmd ─┬─────────┘         │
+//!                                 service ─┘└──────── hsm ─────┘
 //! ```
 //!
 //! | Member crate | Contents |
 //! | --- | --- |
 //! | [`protocol`] | The operations that an HSM offers, each tied by type to its response |
-//! | [`hsm`] | The HSM as a pure state machine: `decide` turns a request into events, and `apply` applies them |
+//! | `hsm` | The HSM as a pure state machine: `decide` turns a request into events, and `apply` applies them |
 //! | [`wire`] | TLS connections, framing, and the verification of certificates |
 //! | [`client`] | Fan-out to all servers; discovery, failover and key operations on a cluster |
 //! | `pkcs11`, `openssl`, `jce` | The PKCS #11 library, the OpenSSL engine and provider, and the JCE provider's native part |
 //! | `embedding` | Logging, key import, threads and `fork` safety for those libraries, which run in other programs' processes |
-//! | [`hsmd`] | The daemon, which gives an HSM its store, clock and network |
+//! | `hsmd` | The daemon, which gives an HSM its store, clock and network |
 //! | `monitoring` | Metrics, health checks and systemd notifications |
 //! | `service` | The emulated CloudHSM API, which creates, runs and backs up HSMs |
-//! | [`files`] | Reading and writing users' files, and the configuration formats |
-//! | [`key_file`] | Keys in PEM and DER, and files that refer to keys in an HSM |
-//! | [`crypto`] | Cryptography that HSMs and clients share |
+//! | `files` | Reading and writing users' files, and the configuration formats |
+//! | `key_file` | Keys in PEM and DER, and files that refer to keys in an HSM |
+//! | `crypto` | Cryptography that HSMs and clients share |
 //!
-//! The modules of this crate, from the top down:
+//! Each module of this crate uses only those above it in this table:
 //!
-//! * `programs` has the command line and the `main` function of each program.
-//! * [`shell`] is the command loop. [`cmu`] has the commands of the management console and [`kmu`] those of
-//!   `key_mgmt_util`, one file each in their `commands` directories.
-//! * [`cli`] has the commands of `cloudhsm-cli`. [`translate`] converts the old tools' scripts to those commands, and
-//!   [`successor`] maps each old command to its equivalent.
-//! * [`command`] is the grammar of the two old tools. A command declares its arguments once, and parsing, help,
-//!   completion and password masking use that declaration. [`session`] is the state that commands work with.
-//! * [`console`] does input and output, on terminals and pipes. [`sanitize`] keeps untrusted text from controlling a
-//!   terminal.
-//! * [`transcript`] records a session as text. It also plays such a text again, even one in a Markdown file, and
-//!   compares the output. [`dev`] runs HSMs in-process.
-//! * [`testbed`] prepares HSMs for a test. Every session starts there, even a session on a real cluster.
-//! * [`signing`] signs quorum tokens outside the console, and [`command_log`] logs commands as input for [`translate`].
-//! * [`configure`] edits configuration files, and [`generate`] renders completions and manual pages.
-//! * [`arguments`] reads the command line, and hides its passwords from the process list.
-//! * [`outcome`], [`waiting`], [`plural`] and `executable` are small helpers that several modules share.
+//! | Module | A line belongs here if it |
+//! | --- | --- |
+//! | `ui` | reads or prints, and knows no command or cluster |
+//! | `executable` | finds this program's own file |
+//! | `signing` | signs a quorum token or a second factor outside the HSMs |
+//! | `configure` | edits a configuration file |
+//! | `tools` | says what one command means; each command of the old tools has a file in `cmu/commands` or `kmu/commands` |
+//! | `hsms` | finds, starts, clones or breaks HSMs |
+//! | `runner` | decides which line runs next, and in which session |
+//! | `transcript` | reads, compares or writes a transcript or a Markdown page |
+//! | `translate` | converts a script for the old tools to `cloudhsm-cli` |
+//! | `programs` | parses a program's arguments, or is its `main` function |
+//! | `internal` | gives the programs, tests and fuzzers access to the modules above |
 
-pub use ::{client, crypto, files, hsm, key_file, protocol, wire};
+#![cfg_attr(
+    not(feature = "service"),
+    expect(dead_code, unused_imports, reason = "some items serve only the programs that need this feature")
+)]
+
+pub use ::{client, protocol, wire};
 pub use client::{cluster, interrupt};
 pub use files::config;
 
-pub mod arguments;
-pub mod cli;
-pub mod cmu;
-pub mod command;
-pub mod command_log;
-mod common;
-pub mod configure;
-pub mod console;
-pub mod dev;
+mod configure;
 mod executable;
-pub mod generate;
-mod hex;
-pub mod kmu;
-pub mod outcome;
-pub mod plural;
+mod hsms;
 #[doc(hidden)]
-pub mod programs;
-pub mod sanitize;
-pub mod session;
-pub mod shell;
-pub mod signing;
-pub mod successor;
-pub mod testbed;
-pub mod transcript;
-pub mod translate;
-pub mod waiting;
+pub mod internal;
+mod programs;
+mod runner;
+mod signing;
+mod tools;
+mod transcript;
+mod translate;
+mod ui;

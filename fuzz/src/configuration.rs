@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use cloudhsm::configure::{Files, HostPort, Update};
+use cloudhsm::internal::configure::{Files, HostPort, Update};
 use files::Text;
 use files::config::{ClientConfig, Config, blanked};
 use futures_util::FutureExt;

@@ -1,7 +1,7 @@
 //! Transcripts with `#!` directives, as `check` reads them before it starts a cluster. No command is run.
 
-use cloudhsm::testbed::ClusterPlan;
-use cloudhsm::transcript::{SavedText, masked_passwords, typed_passwords};
+use cloudhsm::internal::runner::ClusterPlan;
+use cloudhsm::internal::transcript::{SavedText, masked_passwords, typed_passwords};
 use hsmd::faults::FaultSpec;
 
 /// Checks that directives survive formatting and parsing, and that diagnostics name lines that exist.

@@ -122,7 +122,7 @@ impl World {
             Work::UnmaskAll(objects) => {
                 WorkOutput::UnmaskedAll(objects.iter().map(|object| self.vault.unmask(object)).collect())
             }
-            Work::Print(of) => {
+            Work::Fingerprint(of) => {
                 let prints = of.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
                 WorkOutput::Printed { of: of.clone(), family: self.vault.family(), prints }
             }

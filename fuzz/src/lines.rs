@@ -1,9 +1,9 @@
 //! Command lines: nothing that may be a password is shown, saved in the history or offered as a completion.
 
-use cloudhsm::cmu;
-use cloudhsm::command::{CompletionData, Kind};
-use cloudhsm::console::Completion;
-use cloudhsm::kmu;
+use cloudhsm::internal::cmu;
+use cloudhsm::internal::grammar::{CompletionData, Kind};
+use cloudhsm::internal::kmu;
+use cloudhsm::internal::ui::Completion;
 use protocol::user::UserType;
 
 /// A password that no command's definition contains.

@@ -1,6 +1,6 @@
 //! Key files for import.
 
-use cloudhsm::key_file::{PrivateKeyFile, encode, parse_private_key, parse_public_key};
+use key_file::{PrivateKeyFile, encode, parse_private_key, parse_public_key};
 
 /// Checks that a parsed key round-trips, and that a public key is never accepted as a private one.
 pub(crate) fn run(bytes: &[u8]) {

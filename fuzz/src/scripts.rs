@@ -1,6 +1,6 @@
 //! The shell and expect scripts that `translate` reads. The scripts are only translated, never run.
 
-use cloudhsm::translate::{Options, Translation};
+use cloudhsm::internal::translate::{Options, Translation};
 
 /// Words that make the translator start a development cluster for a trial run.
 const STARTS_CLUSTER: [&str; 3] = ["setup", "clone", "preco"];

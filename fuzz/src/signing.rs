@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use cloudhsm::signing::approval::{ApprovalFile, Approver, MAX_APPROVALS};
-use cloudhsm::signing::authdata::AuthData;
-use cloudhsm::signing::private_key::PrivateKeyPem;
-use cloudhsm::signing::public_key;
+use cloudhsm::internal::signing::AuthData;
+use cloudhsm::internal::signing::PrivateKeyPem;
+use cloudhsm::internal::signing::parse_public_key;
+use cloudhsm::internal::signing::{ApprovalFile, Approver, MAX_APPROVALS};
 use protocol::quorum::{SIGNATURE, Token};
 use protocol::user::UserType;
 
@@ -73,7 +73,7 @@ fn private_key(path: &str) {
 
 /// Checks that a private key is never accepted as a public one.
 fn public_key(text: &str) {
-    if public_key::parse(text).is_ok() {
+    if parse_public_key(text).is_ok() {
         assert!(!text.contains("PRIVATE KEY-----"));
     }
 }

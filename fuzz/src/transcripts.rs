@@ -1,7 +1,7 @@
 //! Transcripts and Markdown pages. The input is the expected text, a NUL, and the actual output.
 
-use cloudhsm::console::{Console, Input};
-use cloudhsm::transcript::{Player, Stage, markdown, with_wildcards};
+use cloudhsm::internal::transcript::{Player, Stage, markdown, with_wildcards};
+use cloudhsm::internal::ui::{Console, Input};
 
 /// Longer than any transcript of the tests, in bytes.
 const MAX: usize = 4096;

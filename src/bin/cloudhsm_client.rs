@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use cloudhsm::programs;
+use cloudhsm::internal::programs;
 
 fn main() -> ExitCode {
     programs::cloudhsm_client::main()

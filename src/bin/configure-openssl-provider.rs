@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-use cloudhsm::programs;
+use cloudhsm::internal::programs;
 
 fn main() -> ExitCode {
-    programs::configure_component::main(cloudhsm::configure::Component::OpensslProvider)
+    programs::configure_component::main(cloudhsm::internal::configure::Component::OpensslProvider)
 }

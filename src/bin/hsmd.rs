@@ -3,7 +3,7 @@
 
 use std::process::ExitCode;
 
-use cloudhsm::programs;
+use cloudhsm::internal::programs;
 
 #[global_allocator]
 static ALLOCATOR: programs::Allocator = programs::ALLOCATOR;

@@ -4,12 +4,11 @@
 //! variable `CLOUDHSM_CONSOLE_CONFIG`. If that variable is set, this module assumes that the program runs under
 //! `hsmd exec`.
 
-use std::env;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{env, io};
 
 use super::{CLIENT_FILE, CONSOLE_FILE, ConfigureError, ReplaceError};
-use crate::sanitize::shell_argument;
+use crate::ui::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
 use files::config::{Config, ConfigError, KeyConfig, ServerConfig};
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
@@ -19,7 +18,7 @@ use protocol::message::PORT;
 /// file lists several clusters, the line suggests no command, because `configure --cmu` would remove the other
 /// clusters' HSMs.
 #[must_use]
-pub fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
+pub(crate) fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
     let names = unlisted.members.iter().map(|member| match member.port {
         PORT => member.hostname.clone(),
         port => format!("{}:{port}", member.hostname),
@@ -38,7 +37,7 @@ pub fn advice(path: &Path, unlisted: &UnlistedMembers) -> String {
 
 /// Returns the command that writes all members of this HSM's cluster into the configuration.
 #[must_use]
-pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String {
+pub(crate) fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String {
     let mut command = format!("configure --cmu {hostname}");
     if let Some(port) = port.filter(|port| *port != PORT) {
         command.push_str(&format!(" --port {port}"));
@@ -52,7 +51,7 @@ pub fn update_command(path: &Path, hostname: &str, port: Option<u16>) -> String 
 /// Describes a configuration error. If the file is missing, or the path is a directory instead of a file, the
 /// description also names the next step.
 #[must_use]
-pub fn describe_config_error(error: &ConfigError) -> String {
+pub(crate) fn describe_config_error(error: &ConfigError) -> String {
     let ConfigError::Unreadable(file) = error else { return error.to_string() };
     let path = file.path.as_path();
     if [CONFIG, PKCS11_CONFIG].iter().all(|name| path.join(name).is_file()) {

@@ -5,7 +5,6 @@ use super::ConfigTemplate;
 
 /// A component of Client SDK 5.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Component {
     /// The PKCS #11 library.
     Pkcs11,

@@ -29,18 +29,20 @@ use wire::identity::TlsIdentity;
 use wire::pem_file::PemError;
 use wire::verifier::{self, IdentityError};
 
-pub use advice::{advice, describe_config_error, update_command};
-pub(crate) use advice::{bypass_warning, describe_missing_installation, exec_advice, other_cluster_warning};
+pub(crate) use advice::{
+    advice, bypass_warning, describe_config_error, describe_missing_installation, exec_advice,
+    other_cluster_warning, update_command,
+};
 pub use component::Component;
-pub use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
-pub use replace::{ReplaceError, Replacement};
-pub use template::ConfigTemplate;
+pub(crate) use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
+pub(crate) use replace::{ReplaceError, Replacement};
+pub(crate) use template::ConfigTemplate;
 
 /// The path of the client daemon's configuration in AWS's package.
-pub const CLIENT_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
+pub(crate) const CLIENT_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 
 /// The path of the console's configuration in AWS's package.
-pub const CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg";
+pub(crate) const CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg";
 
 /// A requested update of the files.
 pub enum Update {
@@ -52,8 +54,7 @@ pub enum Update {
     /// Sets all members of the cluster, as listed by this HSM.
     Cluster(HostPort),
     /// Installs the cluster that `hsmd cluster init` created in this directory, with its CA certificate.
-    #[doc(alias = "Directory")]
-    Folder(PathBuf),
+    Directory(PathBuf),
     /// Sets the client certificate and its private key.
     Ssl {
         /// The path of the certificate, in PEM.
@@ -148,7 +149,7 @@ impl Files {
             Update::Server(address) => self.set_server(address),
             Update::Members(port) => self.update_members(*port, limits).await,
             Update::Cluster(address) => self.update_cluster(address, limits).await,
-            Update::Folder(cluster) => self.copy_cluster(cluster, &[]),
+            Update::Directory(cluster) => self.copy_cluster(cluster, &[]),
             Update::Ssl { certificate, pkey } => self.set_identity(certificate.clone(), pkey.clone()),
         }
     }
@@ -276,7 +277,7 @@ fn path_text(path: PathBuf) -> Result<String, ConfigureError> {
 /// # Errors
 ///
 /// Returns a description of the expected form.
-pub fn hostname(word: &str) -> Result<String, String> {
+pub(crate) fn hostname(word: &str) -> Result<String, String> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-_:".contains(&byte);
     if word.is_empty() || word.starts_with('-') || !word.bytes().all(is_allowed) {
         return Err("expected an IP address or a host name".to_owned());

@@ -12,10 +12,10 @@ use super::{ConfigTemplate, ConfigureError, HostPort, Plan, path_text};
 use files::config::{PLACEHOLDER, Pkcs11Cluster, Pkcs11Config};
 
 /// The path of the PKCS #11 library's configuration in AWS's package.
-pub const PKCS11_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
+pub(crate) const PKCS11_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
 
 /// The path of the `cloudhsm-cli` configuration in AWS's package.
-pub const CLI_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
+pub(crate) const CLI_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-cli.cfg";
 
 /// The entry for a new cluster, with no HSMs and AWS's default path for the CA certificate.
 const NEW_CLUSTER: &str =
@@ -23,7 +23,7 @@ const NEW_CLUSTER: &str =
 
 /// The settings to change. A field that is `None` or empty leaves the file's setting as it is, unless noted otherwise.
 #[derive(Default)]
-pub struct Pkcs11Settings {
+pub(crate) struct Pkcs11Settings {
     /// The cluster's ID, which selects the entry to edit. Setting `servers` without it removes the entry's ID.
     pub cluster_id: Option<String>,
     /// All HSMs of the cluster. If empty, the existing ones are kept.
@@ -50,7 +50,7 @@ pub struct Pkcs11Settings {
 
 /// The cluster to edit if the settings have no `cluster_id`, or if no cluster in the file has that ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClusterSelector {
+pub(crate) enum ClusterSelector {
     /// The first cluster, which must be the only one.
     First,
     /// A new cluster, appended as another slot. If an entry still has only the template's placeholder address, that
@@ -65,7 +65,7 @@ impl Pkcs11Settings {
     /// # Errors
     ///
     /// Fails if the file is missing or invalid, or if it is unclear which cluster to edit.
-    pub fn prepare(
+    pub(crate) fn prepare(
         self,
         file: PathBuf,
         template: ConfigTemplate,
@@ -166,7 +166,7 @@ impl Pkcs11Settings {
 /// # Errors
 ///
 /// Fails if the file is missing or invalid, if it has no such cluster, or if that is its only one.
-pub fn remove_cluster(
+pub(crate) fn remove_cluster(
     file: PathBuf,
     template: ConfigTemplate,
     cluster_id: &str,

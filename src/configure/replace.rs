@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::ConfigTemplate;
-use crate::sanitize::shell_argument;
+use crate::ui::sanitize::shell_argument;
 use files::{AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, unreadable};
 
 /// An error in reading or replacing a file.
@@ -127,7 +127,7 @@ impl ConfigFile {
 impl Replacement {
     /// Returns the line that announces the change, in the wording of AWS's tool.
     #[must_use]
-    pub fn announcement(&self) -> String {
+    pub(crate) fn announcement(&self) -> String {
         let path = self.path.display();
         match self.change {
             ChangeKind::Server => format!("Updating server config in {path}\n"),

@@ -1,29 +1,28 @@
 //! The program `cloudhsm-cli`, the tool of AWS's Client SDK 5. It runs one command, or an interactive session.
 
-use std::env;
 use std::ffi::OsString;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::{env, io};
 
 use clap::{CommandFactory, Parser, Subcommand};
 use client::Settings;
 use client::interrupt::Interrupt;
 use files::config::Pkcs11Config;
 
+use super::arguments::arguments;
 use super::config_argument;
 use super::error::{ProgramError, exit};
-use super::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
-use super::sessions::Program;
-use crate::arguments::arguments;
-use crate::cli::{Command, PASSWORD_OPTIONS, Session, language, leading_dash_tip, with_successor};
-use crate::command::CompletionData;
-use crate::console::{self, Console, Verbosity};
-use crate::generate::{Artifact, ManualSection, generate};
-use crate::outcome::Outcome;
-use crate::shell::{Tool, code};
-use crate::testbed::{Driver, SessionArguments, Testbed, ToolSession};
+use super::generate::{Artifact, ManualSection, generate};
+use super::options::{DevArguments, with_bare_dev, with_env};
+use crate::runner::sessions::Program;
+use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession, code};
+use crate::tools::Tool;
+use crate::tools::cli::{Command, PASSWORD_OPTIONS, Session, language, leading_dash_tip, with_successor};
+use crate::tools::grammar::CompletionData;
+use crate::tools::outcome::Outcome;
 use crate::translate::proof::SCRATCH;
+use crate::ui::{self, Console, Verbosity};
 
 /// Manages the users and keys of a CloudHSM cluster
 ///
@@ -106,7 +105,7 @@ pub fn main() -> ExitCode {
     files::accept_only_inherited_descriptors();
     let words = with_bare_dev(arguments(password_in));
     let arguments: Arguments = super::usage::parse(Tool::Cli, &words)
-        .unwrap_or_else(|error| console::exit_with_usage(PROGRAM, &with_tips(error, &words)));
+        .unwrap_or_else(|error| ui::exit_with_usage(PROGRAM, &with_tips(error, &words)));
     // An error of `--generate` is a failure to write. Any other error counts as wrong usage or configuration.
     let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
     let result = match (arguments.generate, arguments.mode.is_some()) {
@@ -132,7 +131,7 @@ fn with_tips(mut error: clap::Error, words: &[OsString]) -> clap::Error {
 
 fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
     let content = generate(Arguments::command(), artifact, ManualSection::Commands, &[])?;
-    Ok(console::write_stdout(&content)?)
+    Ok(ui::write_stdout(&content)?)
 }
 
 fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
@@ -144,19 +143,19 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
     }
     console.expect_pastes(Tool::Cli.is_pasted_command());
 
-    let mut testbed = testbed(&arguments)?;
-    testbed.environment.cluster_id = arguments.cluster_id;
+    let mut runner = runner(&arguments)?;
+    runner.environment.cluster_id = arguments.cluster_id;
 
     let program = Program {
         tool: Tool::Cli,
         console,
         interrupt,
-        driver: if console::is_at_terminal() { Driver::Person } else { Driver::Script },
+        driver: if ui::is_at_terminal() { Driver::Person } else { Driver::Script },
         verbosity: Verbosity::Normal,
         arguments: with_env(PROGRAM, arguments.session),
         config: None,
-        script_directory: console::ScriptDirectory::default(),
-        carry_over: console::CarryOver::default(),
+        script_directory: ui::ScriptDirectory::default(),
+        carry_over: ui::CarryOver::default(),
         completion: CompletionData::default(),
         handover: None,
     };
@@ -168,56 +167,57 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         }
         _ => None,
     };
-    Ok(program.run(testbed, begin))
+    Ok(program.run(runner, begin))
 }
 
 /// Opens the console. Only an interactive session at a terminal prints its prompts to standard output. A piped session
 /// prints none, and a single command prints them to standard error.
 fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
     let language = language();
-    match (matches!(arguments.mode, Some(Mode::Interactive)), console::is_at_terminal()) {
-        (true, true) => console::open(language, interrupt, arguments.terminal.history(PROGRAM).as_deref()),
-        (true, false) => console::open_split(language.redact, interrupt, io::sink()),
-        (false, _) => console::open_split(language.redact, interrupt, console::Stream::Error),
+    match (matches!(arguments.mode, Some(Mode::Interactive)), ui::is_at_terminal()) {
+        (true, true) => ui::open(language, interrupt, arguments.terminal.history(PROGRAM).as_deref()),
+        (true, false) => ui::open_split(language.redact, interrupt, io::sink()),
+        (false, _) => ui::open_split(language.redact, interrupt, ui::Stream::Error),
     }
 }
 
 /// Returns the clusters to work with: a test cluster that this function starts, or those of the configuration file.
-fn testbed(arguments: &Arguments) -> Result<Testbed, ProgramError> {
+fn runner(arguments: &Arguments) -> Result<Runner, ProgramError> {
     if arguments.dev.is_given() {
-        console::start_log();
+        ui::start_log();
     }
-    if let Some(testbed) = arguments.dev.start()? {
-        return Ok(testbed);
+    if let Some(runner) = arguments.dev.start()? {
+        return Ok(runner);
     }
     let from_env = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
     let path = arguments.config.clone().or(from_env).unwrap_or_else(|| DEFAULT_CONFIG.into());
     let config = Pkcs11Config::load(&path)?;
-    console::start_log_as(&config.logging);
+    ui::start_log_as(&config.logging);
     tracing::debug!(?path, "configuration");
-    console::warn(PROGRAM, config.warnings());
+    ui::warn(PROGRAM, config.warnings());
     let id_and_settings = |cluster: &files::config::Pkcs11Cluster| {
         Ok((cluster.id().map(str::to_owned), Settings::of(cluster)?))
     };
     let clusters: Vec<Cluster> =
         config.clusters().map(id_and_settings).collect::<Result<_, ProgramError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
-    let mut testbed = Testbed::configured(&path, dials);
-    testbed.environment.clusters = clusters;
+    let mut runner = Runner::configured(&path, dials);
+    runner.environment.clusters = clusters;
     // A configured port 2223 is replaced with 2225. If a cluster with that port is unreachable, the advice says so.
     for cluster in config.clusters().filter(|cluster| cluster.has_port_2223()) {
-        testbed.environment.clusters_with_port_2223.push(cluster.id().map(str::to_owned));
+        runner.environment.clusters_with_port_2223.push(cluster.id().map(str::to_owned));
     }
-    Ok(testbed)
+    Ok(runner)
 }
 
 /// Runs one command, after the login that it needs, and disconnects.
 fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -> u8 {
     // The words are parsed again only if the span is logged.
     let matches = || Arguments::command().try_get_matches_from(words).unwrap_or_default();
-    let _span = tracing::debug_span!("command", name = %crate::cli::command_name(&matches())).entered();
+    let _span =
+        tracing::debug_span!("command", name = %crate::tools::cli::command_name(&matches())).entered();
 
-    session.commence();
+    session.begin_command();
     let outcome = match session.log_in_for(&command, None) {
         Ok(()) => session.run_command(None, command),
         Err(failure) => session.fail(failure),

@@ -25,10 +25,10 @@ use wire::Limits;
 use wire::pem_file::PemError;
 
 use super::error::exit;
+use super::generate::{Artifact, ManualSection, generate};
 use super::usage::{DROP_CONFIG_OPTION, remove_value_tip, replace_tip};
-use crate::console;
-use crate::generate::{Artifact, ManualSection, generate};
-use crate::shell::code;
+use crate::runner::code;
+use crate::ui;
 
 /// Stands in for the CloudHSM client daemon in startup scripts
 ///
@@ -83,9 +83,9 @@ enum ClientError {
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::try_parse()
-        .unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &with_correct_tip(usage)));
-    console::start_log();
+    let arguments =
+        Arguments::try_parse().unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &with_correct_tip(usage)));
+    ui::start_log();
     let result = match arguments.generate {
         Some(artifact) => print_artifact(artifact).map_err(ClientError::System),
         None => run(&arguments),
@@ -104,12 +104,12 @@ fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    console::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
+    ui::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
 }
 
 fn run(arguments: &Arguments) -> Result<(), ClientError> {
     let config = KeyConfig::load(&arguments.config)?;
-    console::warn(PROGRAM, config.warnings());
+    ui::warn(PROGRAM, config.warnings());
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut terminated = signal(SignalKind::terminate())?;
@@ -214,5 +214,5 @@ impl StatusLog {
 }
 
 fn print(line: &str) -> io::Result<()> {
-    console::write_stdout(format!("{line}\n").as_bytes())
+    ui::write_stdout(format!("{line}\n").as_bytes())
 }

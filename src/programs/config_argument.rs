@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
 
-use crate::dev::temporary_sockets;
-use crate::testbed::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
+use crate::hsms::dev::temporary_sockets;
+use crate::hsms::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 
 /// The configuration of `cloudhsm-cli`. A bundle has that file, and a cluster's directory normally does not.
 const CLI_CONFIG: &str = "cloudhsm-cli.cfg";

@@ -10,12 +10,12 @@ use tokio::runtime::Builder;
 use wire::Limits;
 
 use super::error::{ProgramError, exit};
+use super::generate::{Artifact, ManualSection, generate};
 use crate::configure::{
     ConfigTemplate, Files, HostPort, Plan, Update, describe_missing_installation, hostname,
 };
-use crate::console;
-use crate::dev::temporary_sockets;
-use crate::generate::{Artifact, ManualSection, generate};
+use crate::hsms::dev::temporary_sockets;
+use crate::ui;
 
 /// Writes the addresses of HSMs, or the client certificate, into the configuration files
 ///
@@ -107,9 +107,9 @@ const PROGRAM: &str = "configure";
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let arguments = Arguments::try_parse().unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage));
-    console::start_log();
-    console::warn(PROGRAM, arguments.ignored_option_warning().as_slice());
+    let arguments = Arguments::try_parse().unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &usage));
+    ui::start_log();
+    ui::warn(PROGRAM, arguments.ignored_option_warning().as_slice());
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {
             let bytes = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
@@ -127,12 +127,12 @@ pub fn main() -> ExitCode {
         && let Err(ProgramError::Configure(error)) = &result
         && let Some(description) = describe_missing_installation(error)
     {
-        return console::exit(PROGRAM, Err((1, description)));
+        return ui::exit(PROGRAM, Err((1, description)));
     }
 
     let exit_code = exit(PROGRAM, result.map(|()| 0), 1);
     if may_advise_cluster && arguments.cmu.is_some() {
-        console::report("Or, for a cluster of hsmd: `configure --cluster DIR`");
+        ui::report("Or, for a cluster of hsmd: `configure --cluster DIR`");
     }
     exit_code
 }
@@ -148,7 +148,7 @@ impl Arguments {
             return Some(Update::Cluster(address(ip)));
         }
         if let Some(cluster) = &self.cluster {
-            return Some(Update::Folder(cluster.clone()));
+            return Some(Update::Directory(cluster.clone()));
         }
         if let (Some(certificate), Some(pkey)) = (&self.cert, &self.pkey) {
             return Some(Update::Ssl { certificate: certificate.clone(), pkey: pkey.clone() });
@@ -176,11 +176,11 @@ impl Arguments {
 
 fn apply(update: &Update, files: &Files) -> Result<(), ProgramError> {
     // The files of a temporary cluster of `hsmd exec` have only the HSMs' names, which its sockets have to replace.
-    if let Update::Folder(cluster) = update
+    if let Update::Directory(cluster) = update
         && let Some(sockets) = temporary_sockets(cluster)
     {
         commit(files.copy_cluster(cluster, &sockets)?)?;
-        console::warn(PROGRAM, &[super::only_for_this_run(&sockets)]);
+        ui::warn(PROGRAM, &[super::only_for_this_run(&sockets)]);
         return Ok(());
     }
     let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -189,11 +189,11 @@ fn apply(update: &Update, files: &Files) -> Result<(), ProgramError> {
 
 /// Prints the plan's warnings, and then announces and replaces each of its files.
 fn commit(plan: Plan) -> Result<(), ProgramError> {
-    console::warn(PROGRAM, &plan.warnings);
+    ui::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;
         if let Some(warning) = replacement.commit()? {
-            console::report(&format!("{PROGRAM}: {warning}"));
+            ui::report(&format!("{PROGRAM}: {warning}"));
         }
     }
     Ok(())
@@ -204,5 +204,5 @@ fn parse_template(word: &str) -> Result<ConfigTemplate, String> {
 }
 
 fn print(bytes: &[u8]) -> Result<(), ProgramError> {
-    Ok(console::write_stdout(bytes)?)
+    Ok(ui::write_stdout(bytes)?)
 }

@@ -15,9 +15,9 @@ use service::describe::ClusterLookup;
 use service::model::names::{ClusterId, Region};
 
 use super::error::{ProgramError, exit};
+use super::generate::{Artifact, ManualSection, generate};
 use crate::configure::{ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster};
-use crate::console;
-use crate::generate::{Artifact, ManualSection, generate};
+use crate::ui;
 
 /// The configure tool of one component.
 struct Tool {
@@ -264,14 +264,14 @@ const PRESERVATION_NOTE: &str = "Other settings are preserved. The file is repla
 pub fn main(component: Component) -> ExitCode {
     let tool = &Tool::of(component);
     let matches =
-        command(tool).try_get_matches().unwrap_or_else(|usage| console::exit_with_usage(tool.name, &usage));
+        command(tool).try_get_matches().unwrap_or_else(|usage| ui::exit_with_usage(tool.name, &usage));
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    console::start_log();
-    console::warn(tool.name, &ignored_option_warnings(&matches));
+    ui::start_log();
+    ui::warn(tool.name, &ignored_option_warnings(&matches));
     let result = match arguments.generate {
         Some(artifact) => {
             let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
-            bytes.and_then(|bytes| console::write_stdout(&bytes)).map_err(ProgramError::System)
+            bytes.and_then(|bytes| ui::write_stdout(&bytes)).map_err(ProgramError::System)
         }
         None => apply(tool, arguments),
     };
@@ -305,14 +305,14 @@ fn apply(tool: &Tool, arguments: Arguments) -> Result<(), ProgramError> {
         Some(Change::RemoveCluster { cluster_id }) => remove_cluster(file, template, &cluster_id),
         None => first_cluster_settings(arguments)?.prepare(file, template, ClusterSelector::First),
     }?;
-    console::warn(tool.name, &plan.warnings);
+    ui::warn(tool.name, &plan.warnings);
     for replacement in plan.replacements {
         // A script may run configure-cli and then cloudhsm-cli, and parse their combined standard output. So
         // configure-cli announces nothing.
         if tool.component != Component::Cli {
-            console::write_stdout(replacement.announcement().as_bytes())?;
+            ui::write_stdout(replacement.announcement().as_bytes())?;
         }
-        console::warn(tool.name, replacement.commit()?.as_slice());
+        ui::warn(tool.name, replacement.commit()?.as_slice());
     }
     Ok(())
 }

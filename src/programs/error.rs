@@ -1,25 +1,24 @@
 //! The errors that end a tool. They become text only in [`exit`].
 
-use std::env;
 use std::ffi::OsString;
-use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::{env, io};
 
 use files::ReadError;
 use files::config::ConfigError;
 use wire::pem_file::PemError;
 
-use crate::command::LookupError;
-use crate::common::tilde_hint;
 use crate::configure::{ConfigureError, ReplaceError, describe_config_error};
-use crate::console;
-use crate::sanitize::shown;
+use crate::runner::RunnerError;
 use crate::signing::private_key::PrivateKeyError;
 use crate::signing::request::RequestError;
-use crate::testbed::{DirectiveError, TestbedError};
+use crate::tools::advice::tilde_hint;
+use crate::tools::grammar::LookupError;
 use crate::transcript::Finding;
 use crate::translate::proof::ProofError;
+use crate::ui;
+use crate::ui::sanitize::shown;
 
 /// An error that ends a program. It has no exit code of its own: the code depends on the subcommand, so each `main`
 /// chooses it.
@@ -61,9 +60,7 @@ pub(super) enum ProgramError {
     #[error("the development cluster has stopped")]
     DevClusterStopped,
     #[error(transparent)]
-    Testbed(#[from] TestbedError),
-    #[error(transparent)]
-    Directive(#[from] DirectiveError),
+    Runner(#[from] RunnerError),
 
     /// A script cannot be read. Its name is masked if it may be a misplaced password.
     #[error("{}: {cause}", shown(.name))]
@@ -101,8 +98,6 @@ pub(super) enum ProgramError {
 /// A wrong use of `--prompt`, which is found before anything runs.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum PromptError {
-    #[error("--prompt needs a terminal for standard input and output")]
-    NoTerminal,
     #[error("--prompt needs -c or -f; without them, the console shows its prompt anyway")]
     NoScript,
     #[error("--prompt cannot be used with -f -, because the prompt reads standard input itself")]
@@ -127,11 +122,11 @@ pub(super) enum PromptError {
 /// After any failure, it also prints a hint if an argument has a `~/` that the shell has not expanded.
 pub(super) fn exit(program: &str, result: Result<u8, impl std::error::Error>, error_code: u8) -> ExitCode {
     let has_failed = !matches!(result, Ok(0));
-    let exit_code = console::exit(program, result.map_err(|error| (error_code, error.to_string())));
+    let exit_code = ui::exit(program, result.map_err(|error| (error_code, error.to_string())));
 
     let arguments = env::args_os().filter_map(|argument| argument.into_string().ok());
     if has_failed && let Some(hint) = tilde_hint(arguments) {
-        console::report(hint);
+        ui::report(hint);
     }
     exit_code
 }

@@ -8,8 +8,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::configure::{CLIENT_FILE, CONSOLE_FILE};
-use crate::dev::temporary_sockets;
-use crate::testbed::test_directory_of;
+use crate::hsms::dev::temporary_sockets;
+use crate::hsms::test_directory_of;
 use files::config::{ClientConfig, Config, PLACEHOLDER, ServerConfig};
 use files::{limit, read_regular_text};
 use hsmd::faults::CLONE_DIRECTORY;

@@ -2,6 +2,7 @@
 //!
 //! They are in the library so that one executable can contain them all; see [`multicall`].
 
+mod arguments;
 pub mod cloudhsm_cli;
 pub mod cloudhsm_client;
 pub mod cloudhsm_mgmt_util;
@@ -11,7 +12,7 @@ pub mod configure;
 pub mod configure_component;
 mod error;
 mod exec_config;
-mod handover;
+mod generate;
 mod help;
 #[cfg(feature = "service")]
 mod hsmd;
@@ -19,8 +20,6 @@ pub mod key_mgmt_util;
 #[cfg(feature = "service")]
 pub mod multicall;
 mod options;
-mod session_setup;
-mod sessions;
 mod usage;
 
 use std::alloc::System;

@@ -10,10 +10,11 @@ use clap::{Args, ValueHint};
 
 use super::error::ProgramError;
 use super::help;
-use crate::console::{self, TerminalMode};
-use crate::dev::TypeArguments;
-use crate::kmu::Build;
-use crate::testbed::{ClusterPlan, Preparation, SessionArguments, Testbed, TestbedError};
+use crate::hsms::ClusterPlan;
+use crate::hsms::dev::TypeArguments;
+use crate::runner::{Preparation, Runner, RunnerError, SessionArguments};
+use crate::tools::kmu::Build;
+use crate::ui::{self};
 
 // No doc comments on these structs: clap would make them the description of the program.
 #[derive(Args)]
@@ -35,18 +36,6 @@ pub(super) struct DevArguments {
     preparation: Preparation,
 }
 
-#[derive(Args, Clone, Copy, Default)]
-#[group(skip)]
-pub(super) struct TerminalArguments {
-    /// When a terminal has line editing, completion and paging [default: $CLOUDHSM_TERMINAL, or auto]
-    #[arg(long, value_name = "MODE")]
-    pub(super) terminal: Option<TerminalMode>,
-
-    /// Do not save the command history
-    #[arg(long, hide_short_help = true)]
-    pub(super) no_history: bool,
-}
-
 /// The value of `--dev`: the number of HSMs, if one is given.
 #[derive(Clone, Copy)]
 pub(super) struct Size(pub(super) Option<u32>);
@@ -57,24 +46,17 @@ const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 impl DevArguments {
     /// Starts or joins the test cluster, and prepares it. Returns `None` if the options ask for none.
-    pub(super) fn start(&self) -> Result<Option<Testbed>, TestbedError> {
+    pub(super) fn start(&self) -> Result<Option<Runner>, RunnerError> {
         if !self.is_given() {
             return self.preparation.must_be_empty().map(|()| None);
         }
         let nodes = self.dev.and_then(|Size(nodes)| nodes);
         let plan = ClusterPlan::development(nodes, self.kind, self.dev_dir.as_deref());
-        Testbed::start(plan, &self.preparation).map(Some)
+        Runner::start(plan, &self.preparation).map(Some)
     }
 
     pub(super) fn is_given(&self) -> bool {
         self.dev.is_some() || self.dev_dir.is_some()
-    }
-}
-
-impl TerminalArguments {
-    /// Returns the path of a program's history file, unless history is turned off.
-    pub(super) fn history(&self, program: &str) -> Option<PathBuf> {
-        if self.no_history { None } else { console::history_file(program) }
     }
 }
 
@@ -110,7 +92,7 @@ pub(super) fn means_standard_input(program: &str, script: &Path) -> bool {
         return false;
     }
     if script.exists() && !script.is_dir() {
-        console::warn(program, &["note: reading the file named -, not standard input"]);
+        ui::warn(program, &["note: reading the file named -, not standard input"]);
         return false;
     }
     true
@@ -129,7 +111,7 @@ pub(super) fn with_env(program: &str, mut arguments: SessionArguments) -> Sessio
     if arguments.kmu_build.is_none() {
         match build_from_env() {
             Ok(build) => arguments.kmu_build = build,
-            Err(error) => console::warn(program, &[format!("warning: {error}")]),
+            Err(error) => ui::warn(program, &[format!("warning: {error}")]),
         }
     }
     arguments

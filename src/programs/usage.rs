@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use crate::console::{LineRules, is_password_flag, redact_complete_line};
-use crate::shell::{Tool, redact_for_any_tool};
+use crate::tools::{Tool, redact_for_any_tool};
+use crate::ui::{LineRules, is_password_flag, redact_complete_line};
 use protocol::user::PASSWORD_LENGTHS;
 
 /// The tip for a program that takes its configuration file as a plain argument. People try `--config` there, because

@@ -24,7 +24,7 @@ use protocol::user::UserType;
 pub const MAX_APPROVALS: usize = 20;
 
 /// The maximum size of an approval file, in bytes.
-pub const MAX_FILE: u64 = 64 * 1024;
+pub(crate) const MAX_FILE: u64 = 64 * 1024;
 
 /// The contents of an approval file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub struct Approver {
 }
 
 /// An approval file, together with the contents of the files that it names.
-pub struct Approvals {
+pub(crate) struct Approvals {
     /// The path of the token file.
     pub token_file: String,
     /// The contents of the token file, which the approvers have signed.
@@ -58,7 +58,6 @@ pub struct Approvals {
 
 /// An error in loading approvals. The caller adds the approval file's path. Some messages match those of AWS's CMU.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
 pub enum ApprovalError {
     #[error("Failed to open file: {0}")]
     Unreadable(#[from] AccessError),
@@ -94,7 +93,7 @@ const FILE: &str = "Approval File";
 impl Approvals {
     /// Returns the requests that submit the approvals, in order.
     #[must_use]
-    pub fn requests(&self) -> Vec<ApproveToken> {
+    pub(crate) fn requests(&self) -> Vec<ApproveToken> {
         let request = |(approver, signature): &(Approver, Vec<u8>)| ApproveToken {
             tokens: self.tokens.clone(),
             user_type: approver.user_type,
@@ -109,7 +108,7 @@ impl Approvals {
     /// # Errors
     ///
     /// Returns the first error, which names the file or the approver concerned.
-    pub fn load(path: &str) -> Result<Self, ApprovalError> {
+    pub(crate) fn load(path: &str) -> Result<Self, ApprovalError> {
         let ApprovalFile { token_file, approvers } = ApprovalFile::load(path)?;
         let tokens = token_file::load(&token_file)
             .map_err(|reason| ApprovalError::Token(token_file.clone(), reason))?;

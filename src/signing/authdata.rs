@@ -39,7 +39,6 @@ pub struct HsmDigest {
 
 /// An error in an authentication data file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
 pub enum AuthDataError {
     #[error(transparent)]
     Unreadable(#[from] AccessError),
@@ -69,7 +68,7 @@ const MAX_FILE: u64 = 256 * 1024;
 /// # Errors
 ///
 /// Fails if a file of another kind is there.
-pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
+pub(crate) fn must_be_free(path: &str) -> Result<(), OverwriteError> {
     // Look for a field's name instead of parsing, so that a file that editing has broken can be replaced too.
     let is_authdata = |_| read_text(path, MAX_FILE).is_ok_and(|text| text.contains("\"HsmId\""));
     files::must_be_free(path, "an authentication data file", is_authdata)

@@ -7,15 +7,15 @@
 //! This module parses PEM with the `pem` crate, and not with rustls-pki-types like the rest of the project. The latter
 //! supports neither encrypted private keys, nor their legacy headers, nor a block that was pasted as one line.
 
-pub mod approval;
-pub mod authdata;
+pub(crate) mod approval;
+pub(crate) mod authdata;
 pub(crate) mod cli_file;
 mod cli_job;
 mod legacy;
-pub mod private_key;
-pub mod public_key;
+pub(crate) mod private_key;
+pub(crate) mod public_key;
 pub(crate) mod request;
-pub mod sign;
-pub mod signature_file;
+pub(crate) mod sign;
+pub(crate) mod signature_file;
 pub(crate) mod throwaway;
-pub mod token_file;
+pub(crate) mod token_file;

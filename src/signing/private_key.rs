@@ -11,9 +11,8 @@ use zeroize::Zeroizing;
 
 use super::legacy;
 use files::{AccessError, first_pem_block, read};
-use protocol::Secret;
 use protocol::quorum::SIGNATURE;
-use protocol::second_factor;
+use protocol::{Secret, second_factor};
 
 /// An officer's private key, which is always RSA with 2048 bits.
 pub struct PrivateKey {

@@ -8,7 +8,6 @@ use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lin
 
 /// An error in loading a public key.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
 pub enum PublicKeyError {
     #[error(transparent)]
     Unreadable(#[from] AccessError),
@@ -28,7 +27,7 @@ const MAX_FILE: u64 = 64 * 1024;
 /// # Errors
 ///
 /// Fails if a file of another kind is there, such as the private key.
-pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
+pub(crate) fn must_be_free(path: &str) -> Result<(), OverwriteError> {
     files::must_be_free(path, "a public key", |_| {
         matches!(load(path), Ok(_) | Err(PublicKeyError::Throwaway))
     })
@@ -39,7 +38,7 @@ pub fn must_be_free(path: &str) -> Result<(), OverwriteError> {
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
+pub(crate) fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
     Ok(files::write(path, pem.as_bytes(), Readers::Everybody)?)
 }
 
@@ -48,7 +47,7 @@ pub fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
 /// # Errors
 ///
 /// Fails if the file is not a public key.
-pub fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
+pub(crate) fn load(path: &str) -> Result<Vec<u8>, PublicKeyError> {
     parse_file(path, &read(path, MAX_FILE)?)
 }
 

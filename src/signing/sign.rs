@@ -21,7 +21,7 @@ use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError}
 const MAX_INPUT: u64 = 256 * 1024;
 
 /// A file to sign, and the destination of its signature.
-pub struct SigningJob {
+pub(crate) struct SigningJob {
     /// The path of the file to sign.
     pub file: String,
     /// The path for a token's signature, which by default is written next to the token. Authentication data holds its
@@ -33,8 +33,7 @@ pub struct SigningJob {
 
 /// An error that prevented signing.
 #[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages say it")]
-pub enum SignError {
+pub(crate) enum SignError {
     #[error(transparent)]
     Unreadable(#[from] ReadError),
     #[error(
@@ -67,7 +66,7 @@ pub enum SignError {
 }
 
 /// The kind and contents of the file to sign.
-pub enum SigningInput {
+pub(crate) enum SigningInput {
     /// Tokens from `getToken`, as the bytes to sign and in parsed form.
     Tokens(Vec<u8>, Vec<Token>),
     /// A registration token, which is any bytes that an officer chooses.
@@ -77,15 +76,6 @@ pub enum SigningInput {
 }
 
 impl SigningJob {
-    /// Reads the file, and checks that its signature can be written.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file is of no known kind, or if signing would overwrite an unrelated file.
-    pub fn read(&self) -> Result<SigningInput, SignError> {
-        self.parse(read_input(&self.file)?)
-    }
-
     pub(super) fn parse(&self, content: Vec<u8>) -> Result<SigningInput, SignError> {
         let to_sign = self.detect(content)?;
         match (&to_sign, &self.approval) {
@@ -110,7 +100,7 @@ impl SigningJob {
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub fn sign(&self, to_sign: &SigningInput, key: &PrivateKey) -> Result<String, SignError> {
+    pub(crate) fn sign(&self, to_sign: &SigningInput, key: &PrivateKey) -> Result<String, SignError> {
         match to_sign {
             SigningInput::Tokens(bytes, _) | SigningInput::Registration(bytes) => {
                 let signature = key.sign(bytes)?;

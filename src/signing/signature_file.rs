@@ -23,7 +23,7 @@ const MAX_FILE: u64 = 64 * 1024;
 /// # Errors
 ///
 /// Fails if the file is unreadable or has the wrong length.
-pub fn load(path: &str) -> Result<Vec<u8>, SignatureFileError> {
+pub(crate) fn load(path: &str) -> Result<Vec<u8>, SignatureFileError> {
     let signature = read(path, MAX_FILE)?;
     match signature.len() {
         SIGNATURE => Ok(signature),

@@ -20,7 +20,7 @@ pub enum ReadTokensError {
 /// # Errors
 ///
 /// Fails if the file is unreadable or does not contain tokens.
-pub fn load(path: &str) -> Result<Vec<u8>, ReadTokensError> {
+pub(crate) fn load(path: &str) -> Result<Vec<u8>, ReadTokensError> {
     let limit = u64::try_from(MAX_TOKENS.saturating_mul(Token::SIZE)).unwrap_or(u64::MAX);
     let tokens = read(path, limit)?;
     Token::parse_file(&tokens)?;
@@ -29,7 +29,7 @@ pub fn load(path: &str) -> Result<Vec<u8>, ReadTokensError> {
 
 /// An error in writing a token file. The caller adds the file's path.
 #[derive(Debug, thiserror::Error)]
-pub enum WriteTokensError {
+pub(crate) enum WriteTokensError {
     /// There are more tokens than any reader accepts in one file.
     #[error(
         "a token file holds the tokens of {MAX_TOKENS} servers at most, not of {0}; get them server by server, \
@@ -47,7 +47,7 @@ pub enum WriteTokensError {
 /// # Errors
 ///
 /// Fails if there are too many tokens for one file, or if a file of another kind is there.
-pub fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> {
+pub(crate) fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> {
     if servers > MAX_TOKENS {
         return Err(WriteTokensError::TooMany(servers));
     }
@@ -63,7 +63,7 @@ pub fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokensError> 
 /// # Errors
 ///
 /// Fails if the file cannot be written.
-pub fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
+pub(crate) fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
     Ok(files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?)
 }

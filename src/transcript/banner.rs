@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use super::compare::part::words;
 use super::line::LineKind;
-use crate::shell::Tool;
+use crate::tools::Tool;
 
 /// The last line of a session of the console.
 const GOODBYE: &str = "disconnecting from servers, please wait...";
@@ -28,21 +28,21 @@ const OPENINGS: [&str; 3] = [OBSOLETE_FLAG, "Connecting to the server(s)", "Cfm3
 /// Phrases that identify a line of a banner, each with the tool that prints it. A saved banner may lack its beginning,
 /// and so can begin with any of these lines.
 const PHRASES: [(&str, Tool); 15] = [
-    (OBSOLETE_FLAG, Tool::Console),
-    ("Connecting to the server(s)", Tool::Console),
-    ("depending on the server(s) load", Tool::Console),
-    ("Connecting to server '", Tool::Console),
-    ("Connected to server '", Tool::Console),
-    ("Connection to server ", Tool::Console),
-    ("E2E enabled on server", Tool::Console),
-    ("is in unencrypted mode now", Tool::Console),
-    ("Connection to every server failed", Tool::Keys),
-    (FAILED_START, Tool::Console),
-    (") is unavailable: ", Tool::Keys),
-    ("Cfm3Initialize() returned", Tool::Keys),
-    ("session_handle ", Tool::Keys),
-    ("Current FIPS mode is", Tool::Keys),
-    (COMMAND_LIST, Tool::Keys),
+    (OBSOLETE_FLAG, Tool::Cmu),
+    ("Connecting to the server(s)", Tool::Cmu),
+    ("depending on the server(s) load", Tool::Cmu),
+    ("Connecting to server '", Tool::Cmu),
+    ("Connected to server '", Tool::Cmu),
+    ("Connection to server ", Tool::Cmu),
+    ("E2E enabled on server", Tool::Cmu),
+    ("is in unencrypted mode now", Tool::Cmu),
+    ("Connection to every server failed", Tool::Kmu),
+    (FAILED_START, Tool::Cmu),
+    (") is unavailable: ", Tool::Kmu),
+    ("Cfm3Initialize() returned", Tool::Kmu),
+    ("session_handle ", Tool::Kmu),
+    ("Current FIPS mode is", Tool::Kmu),
+    (COMMAND_LIST, Tool::Kmu),
 ];
 
 /// Returns the tool whose banner has this line, or `None` for other text.

@@ -11,8 +11,9 @@ use files::AccessError;
 use super::failure::{UnplayedLine, UnplayedReason};
 use super::gap::Gap;
 use super::line::tool_of;
-use crate::plural::counted;
-use crate::shell::{Tool, way_to_prompt};
+use crate::tools::Tool;
+use crate::tools::advice::misplaced::way_to_prompt;
+use crate::ui::plural::counted;
 
 /// One fact about a file. No finding contains a password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -440,7 +441,7 @@ pub(super) fn prompt_mismatch(prompt: String, written: &str, typed: &str) -> Opt
     if tool != tool_of(prompt.trim_end()) {
         return Some(FindingKind::OtherTool(tool.name()));
     }
-    if tool != Tool::Console || prompt == written {
+    if tool != Tool::Cmu || prompt == written {
         return None;
     }
     let remedy = match way_to_prompt(written, typed) {

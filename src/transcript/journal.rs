@@ -20,9 +20,10 @@ use super::missing_answer::MissingAnswer;
 use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
-use crate::outcome::{CommandResult, ErrorKind, Origin, Outcome};
-use crate::shell::{self, OnError, Shell, Tool};
-use crate::testbed::{Directive, Origins, ShownFile, Testbed, Unused, directive_help};
+use crate::hsms::Unused;
+use crate::runner::{self, Directive, OnError, Origins, Runner, ShownFile, directive_help};
+use crate::tools::outcome::{CommandResult, ErrorKind, Origin, Outcome};
+use crate::tools::{Session, Tool};
 
 /// A shared handle to the record of a run. The session's console, such as a [`Player`](super::Player), adds the text,
 /// and the command loop adds the results.
@@ -77,7 +78,7 @@ pub(crate) struct Log {
     pub(super) login_before_activation: Option<usize>,
     /// The line of the last command that has begun before the run has used a pipe or a device.
     pub(super) last_command_before_stream: usize,
-    /// The testbed's knowledge of which values are random.
+    /// The runner's knowledge of which values are random.
     pub(super) origins: Origins,
     /// The index in `commands` of the command to which the pending output belongs. That command may have ended already.
     /// `None` above the first command of a turn, which is a run of lines that one session reads.
@@ -131,24 +132,24 @@ pub(crate) struct Command {
 
 impl Journal {
     /// Runs a session's commands, records their results, and disconnects. `shell` is `None` if the tool failed at startup.
-    pub fn run(&self, shell: Option<&mut dyn Shell>, on_error: OnError, testbed: &Testbed) {
+    pub fn run(&self, shell: Option<&mut dyn Session>, on_error: OnError, runner: &Runner) {
         let Some(shell) = shell else {
             self.log().checks_startup = true;
             return;
         };
-        self.run_commands(shell, on_error, testbed);
+        self.run_commands(shell, on_error, runner);
         shell.say_goodbye();
     }
 
     /// Runs commands until the input ends, or until a command ends the session or stops the run.
-    pub(super) fn run_commands(&self, shell: &mut dyn Shell, on_error: OnError, testbed: &Testbed) {
+    pub(super) fn run_commands(&self, shell: &mut dyn Session, on_error: OnError, runner: &Runner) {
         let tracer = self.log().origins.tracer();
-        while let Some(result) = shell::next_result(shell) {
+        while let Some(result) = runner::next_result(shell) {
             if let Some(rule) = tracer.trace(&result) {
                 self.log().note_stdout_write(rule);
             }
             let outcome = result.outcome;
-            self.log().end_command(result, testbed);
+            self.log().end_command(result, runner);
             if on_error.stops_after(outcome) {
                 self.log().has_stopped = true;
             }
@@ -157,7 +158,7 @@ impl Journal {
             }
         }
         // Collect the unused faults now, because disconnecting would trigger a fault that waits for the next request.
-        self.log().unfired = Some(testbed.unused());
+        self.log().unfired = Some(runner.clusters.unused());
     }
 
     /// Returns what has been printed since the last typed line, and forgets it.
@@ -358,16 +359,16 @@ impl Log {
         }
     }
 
-    fn end_command(&mut self, result: CommandResult, testbed: &Testbed) {
+    fn end_command(&mut self, result: CommandResult, runner: &Runner) {
         let Some(command) = self.running.take().and_then(|index| self.commands.get_mut(index)) else {
             return;
         };
         command.result = result;
         command.has_wrong_user_id = command.result.outcome == Outcome::Failed
             && command.name() == Some("shareKey")
-            && testbed.supports_directives()
-            && testbed.has_wrong_user_id(command.line());
-        if command.is_rejected_login() && testbed.supports_directives() && !testbed.is_activated() {
+            && runner.clusters.supports_directives()
+            && runner.clusters.has_wrong_user_id(command.line());
+        if command.is_rejected_login() && runner.clusters.supports_directives() && !runner.is_activated() {
             self.login_before_activation.get_or_insert(command.number);
         }
     }

@@ -3,12 +3,11 @@
 //! Some kinds of line occur only in a Markdown [page](crate::transcript#terms), where `#! run` gives commands and
 //! answers without their prompts. The *console* is `cloudhsm_mgmt_util`.
 
-use crate::cli;
-use crate::cmu::{self, Caution, OnRefusal};
-use crate::console::redact_complete_line;
-use crate::shell::Tool;
-pub(super) use crate::testbed::directive;
-use crate::testbed::{Directive, SessionOptions};
+pub(super) use crate::runner::directive;
+use crate::runner::{Directive, SessionOptions};
+use crate::tools::cmu::{self, Caution, OnRefusal};
+use crate::tools::{Tool, cli};
+use crate::ui::redact_complete_line;
 use protocol::user::is_name;
 
 /// The prompts that the tools show while a command runs, without the space that may follow.
@@ -162,8 +161,8 @@ pub(super) fn shell_command(line: &str) -> Option<&str> {
 /// Returns a tool's usual prompt. For the console, that is the prompt while no server is selected.
 pub(super) fn prompt_of(tool: Tool) -> &'static str {
     match tool {
-        Tool::Console => "aws-cloudhsm>",
-        Tool::Keys => KMU_PROMPT,
+        Tool::Cmu => "aws-cloudhsm>",
+        Tool::Kmu => KMU_PROMPT,
         Tool::Cli => "aws-cloudhsm >",
     }
 }
@@ -183,9 +182,9 @@ pub(super) fn begins_output(line: &str) -> bool {
 /// Returns the tool that has this prompt.
 pub(crate) fn tool_of(prompt: &str) -> Tool {
     match prompt {
-        KMU_PROMPT => Tool::Keys,
+        KMU_PROMPT => Tool::Kmu,
         _ if prompt.ends_with(" >") => Tool::Cli,
-        _ => Tool::Console,
+        _ => Tool::Cmu,
     }
 }
 
@@ -206,8 +205,8 @@ pub(super) fn strip_prompt<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
 /// Returns whether a command ends the tool's session.
 pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
     match tool {
-        Tool::Console => tool.command(typed) == Some("quit") && tool.accepts(typed),
-        Tool::Keys => tool.command(typed) == Some("exit") && tool.accepts(typed),
+        Tool::Cmu => tool.command(typed) == Some("quit") && tool.accepts(typed),
+        Tool::Kmu => tool.command(typed) == Some("exit") && tool.accepts(typed),
         Tool::Cli => matches!(typed.trim(), "quit" | "exit"),
     }
 }

@@ -6,7 +6,7 @@
 use super::Kind;
 use super::finding::{Finding, FindingKind, NO_PASSWORD};
 use super::line::{is_confirmation, is_password_prompt};
-use crate::shell::Tool;
+use crate::tools::Tool;
 
 /// What a command has prompted for, and has got neither from the file nor from an option.
 #[derive(Clone, Copy)]
@@ -75,7 +75,7 @@ impl InventedAnswer {
             (MissingAnswer::Confirmation, _) => {
                 "pass --yes, or add the line `Do you want to continue(y/n)?y`"
             }
-            (MissingAnswer::Password, Tool::Console | Tool::Keys) => {
+            (MissingAnswer::Password, Tool::Cmu | Tool::Kmu) => {
                 "write the password into the command, or use -env NAME in place of -hpswd"
             }
             (MissingAnswer::Password, Tool::Cli) => {

@@ -5,7 +5,7 @@
 //! `#!` begins a *directive*, which is an instruction for the test and not for the tool, as in
 //! `#! server 1 dies after 2`. The module `compare::pattern` describes the wildcards of an expected line.
 //!
-//! A file may have sessions of any tool. They run on a testbed, which is a cluster and its optional clone.
+//! A file may have sessions of any tool. They run on one cluster and its optional clone.
 //!
 //! # An example
 //!
@@ -75,6 +75,7 @@
 //! | doubt | a sign during the run that a later deletion is unsafe; see `compare::doubt` |
 
 mod banner;
+pub(crate) mod check;
 mod compare;
 mod failure;
 mod finding;
@@ -82,7 +83,7 @@ mod form;
 mod gap;
 mod journal;
 pub(crate) mod line;
-pub mod markdown;
+pub(crate) mod markdown;
 mod missing_answer;
 mod parsed;
 mod password;
@@ -92,14 +93,15 @@ mod report;
 mod runbook;
 mod severity;
 mod stage;
+pub(crate) mod text_file;
 
 pub(crate) use compare::evaluation::OnWarning;
 pub use compare::part::Strictness;
 pub(crate) use compare::stop::StopRule;
 pub use compare::whole::with_wildcards;
-pub use failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
+pub(crate) use failure::FailureKind;
+pub use failure::UnplayedReason;
 pub(crate) use finding::{Finding, FindingKind};
-pub use journal::Journal;
 pub(crate) use parsed::ClusterKind;
 pub(crate) use password::has_secrets;
 pub use password::{masked_passwords, typed_passwords};
@@ -109,9 +111,10 @@ pub(crate) use play::player::PlayedAs;
 pub use play::player::Player;
 pub(crate) use play::sessions::Pause;
 pub(crate) use read::conflict::refuse_conflicts;
-pub use read::saved_text::{Kind, SavedText};
+pub(crate) use read::saved_text::Kind;
+pub use read::saved_text::SavedText;
 pub use report::diff::diff;
-pub use report::playback::Playback;
+pub(crate) use report::playback::Playback;
 pub(crate) use runbook::{Prepared, Runbook, first_test_step, has_deletion, refuse_standard_streams};
 pub(crate) use severity::Severity;
 pub use stage::Stage;

@@ -7,8 +7,9 @@ use super::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deletion, is_password_prompt,
     is_spaced_comment, prompt_of,
 };
-use crate::shell::Tool;
-use crate::testbed::{Directive, Site};
+use crate::hsms::Site;
+use crate::runner::Directive;
+use crate::tools::Tool;
 
 /// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
 /// so never take a line of output for input, even if the line looks like input.

@@ -4,10 +4,9 @@
 use super::line::{LineKind, is_password_prompt};
 use super::parsed::ParsedLine;
 use super::read::turns::sections;
-use crate::cli;
-use crate::command::PROMPTED;
-use crate::shell::Tool;
-use crate::testbed::PinUse;
+use crate::runner::PinUse;
+use crate::tools::grammar::PROMPTED;
+use crate::tools::{Tool, cli};
 use protocol::user::FIRST_PASSWORD;
 
 /// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing. Lines are
@@ -129,12 +128,12 @@ pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
     let mut words = line.split(|it: char| it.is_whitespace() || it == '=').filter(|word| !word.is_empty());
     match tool {
         // The console's form is `loginHSM TYPE NAME`.
-        Tool::Console if tool.command(line) == Some("loginHSM") => words.nth(2),
-        Tool::Keys if tool.command(line) == Some("loginHSM") => words.skip_while(|word| *word != "-s").nth(1),
+        Tool::Cmu if tool.command(line) == Some("loginHSM") => words.nth(2),
+        Tool::Kmu if tool.command(line) == Some("loginHSM") => words.skip_while(|word| *word != "-s").nth(1),
         Tool::Cli if words.next() == Some("login") => {
             words.skip_while(|word| *word != "--username").nth(1).map(|name| name.trim_matches(['\'', '"']))
         }
-        Tool::Console | Tool::Keys | Tool::Cli => None,
+        Tool::Cmu | Tool::Kmu | Tool::Cli => None,
     }
 }
 

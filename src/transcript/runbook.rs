@@ -18,7 +18,7 @@ use super::play::sessions::{self, Pause};
 use super::read::layout::Layout;
 use super::read::{conflict, plain, turns};
 use super::{Playback, Player, Strictness};
-use crate::testbed::{Directive, Testbed};
+use crate::runner::{Directive, Runner};
 use files::Protection;
 
 /// The lines and the turns of a file.
@@ -255,7 +255,7 @@ impl Prepared<'_> {
     /// early, and is ignored on a test cluster. With a `pause`, the run ends before that command.
     pub(crate) fn replay(
         &self,
-        testbed: &Testbed,
+        runner: &Runner,
         played_as: PlayedAs,
         stop_rule: StopRule,
         on_warning: OnWarning,
@@ -267,14 +267,14 @@ impl Prepared<'_> {
             self.filled.parsed_lines().cloned().collect(),
             form,
             Strictness::AsSaved,
-            testbed,
+            runner,
         );
         player.played_as = played_as;
         player.evaluation.on_warning = on_warning;
         player.evaluation.has_lost_step = page.as_ref().is_some_and(|page| page.has_lost_step);
         Protection::assume_directories(form.assumes_directories());
 
-        let mut bare = sessions::play(player, turns, testbed, stop_rule, pause).map_err(|mut error| {
+        let mut bare = sessions::play(player, turns, runner, stop_rule, pause).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
                 *reason = self.values.hide(reason);

@@ -1,7 +1,7 @@
 //! The [`Stage`] on which a transcript is played. The stage runs the transcript's directives, which are the lines that
-//! begin with `#!`. A [`Testbed`] is the usual stage. The word is unrelated to the four stages of `check`.
+//! begin with `#!`. A [`Runner`] is the usual stage. The word is unrelated to the four stages of `check`.
 
-use crate::testbed::Testbed;
+use crate::runner::Runner;
 
 /// The environment of a transcript, which runs its directives.
 pub trait Stage {
@@ -35,7 +35,7 @@ pub trait Stage {
     }
 }
 
-impl Stage for &Testbed {
+impl Stage for &Runner {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         self.run_directive(directive).map(|()| String::new()).map_err(|error| error.to_string())
     }

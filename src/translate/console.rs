@@ -10,9 +10,8 @@ use super::state::{Origin, PasswordUse, State};
 use super::users::{Place, User, identity, is_same_user};
 use super::words::{Words, attribute, role};
 use super::{Rewrite, no_translation_reason};
-use crate::command_log::is_masked;
-use protocol::user::FIRST_PASSWORD;
-use protocol::user::{UserId, UserType};
+use crate::tools::command_log::is_masked;
+use protocol::user::{FIRST_PASSWORD, UserId, UserType};
 
 /// A `--max-items` value above any HSM's capacity, because the old commands list all keys.
 pub(super) const ALL_KEYS: &str = "20000";

@@ -13,7 +13,7 @@ use super::source::Command;
 use super::state::{PasswordUse, State};
 use super::words::Words;
 use super::{Rewrite, no_translation_reason};
-use crate::hex;
+use crate::ui::hex;
 use key_file::{public_key, type_of_public};
 use protocol::key::KeyType;
 use protocol::key_id;

@@ -23,7 +23,7 @@ pub(super) const IN_DOUBLE_QUOTES: &str = "\\$`\"";
 
 /// A command for `cloudhsm-cli`, whose words may contain variables.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Line {
+pub(crate) struct Line {
     words: Vec<String>,
     /// The arguments of [`GUARD`], as shell words.
     guards: Vec<String>,
@@ -62,12 +62,6 @@ impl Line {
     /// Returns whether `command` is the first word of the line.
     pub(super) fn is(&self, command: &str) -> bool {
         self.words.first().is_some_and(|first| first == command)
-    }
-
-    /// Renders the line for a here-document, in which the shell expands the variables.
-    #[must_use]
-    pub fn in_shell(&self) -> String {
-        self.render(IN_HERE_DOCUMENT)
     }
 
     /// Renders the line for a context in which the shell interprets the `special` characters. With a variable and a

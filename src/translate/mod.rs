@@ -50,7 +50,7 @@ mod console;
 mod keys;
 mod line;
 mod output;
-pub mod proof;
+pub(crate) mod proof;
 mod shebang;
 mod source;
 mod state;
@@ -61,18 +61,17 @@ mod words;
 
 use std::collections::BTreeMap;
 
-use crate::command::{Kind, ParsedArgs, Table, split};
-use crate::successor::{Successor, successor};
-use crate::{cmu, kmu};
+use crate::tools::advice::successor::{Successor, successor};
+use crate::tools::grammar::{Kind, ParsedArgs, Table, split};
+use crate::tools::{cmu, kmu};
 use protocol::user::{UserId, UserType};
 use source::{Command, Position, Session, Source};
 use state::{Origin, State};
 use variable::{expansions, has_variable, is_identifier, is_name_character, substitute};
 use words::Words;
 
-pub use crate::shell::Tool;
-pub use line::Line;
-pub use state::Variable;
+pub(crate) use crate::tools::Tool;
+pub(crate) use line::Line;
 
 /// Information about the scripts that their text does not contain.
 #[derive(Default)]
@@ -106,7 +105,7 @@ struct Translated {
 }
 
 /// The translation of one command line.
-pub struct Step {
+pub(crate) struct Step {
     /// The line number in the old script.
     pub number: usize,
     /// The command's name; `None` for a comment, or a line that was not understood.
@@ -125,7 +124,7 @@ pub struct Step {
 
 /// The replacement for an old command.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Rewrite {
+pub(crate) enum Rewrite {
     /// Lines that have the same effect.
     Same(Vec<Line>),
     /// No lines, because the command is no longer needed. The text says why.
@@ -137,7 +136,7 @@ pub enum Rewrite {
 impl Rewrite {
     /// Returns the new lines.
     #[must_use]
-    pub fn lines(&self) -> &[Line] {
+    pub(crate) fn lines(&self) -> &[Line] {
         match self {
             Self::Same(lines) | Self::Lost(lines, _) => lines,
             Self::Needless(_) => &[],
@@ -249,8 +248,8 @@ fn translate(session: &Session, state: &mut State) -> Translated {
             _ if command.is_comment() => Rewrite::Same(Vec::new()),
             _ if has_quit => Rewrite::Needless("the session has ended before it"),
             _ if command.observed.has_failed => Rewrite::Needless("it failed in the saved session"),
-            Tool::Keys => apply_rule(kmu::COMMANDS, keys::rule, session, command, state),
-            Tool::Console | Tool::Cli => apply_rule(cmu::COMMANDS, console::rule, session, command, state),
+            Tool::Kmu => apply_rule(kmu::COMMANDS, keys::rule, session, command, state),
+            Tool::Cmu | Tool::Cli => apply_rule(cmu::COMMANDS, console::rule, session, command, state),
         };
         has_quit |= new.lines().iter().any(|line| line.is("quit"));
         Step {
@@ -272,10 +271,8 @@ fn translate(session: &Session, state: &mut State) -> Translated {
 fn sync_servers(session: &Session) -> Vec<usize> {
     let mut selected_server = None;
     let mut servers = Vec::new();
-    for command in session
-        .commands
-        .iter()
-        .filter(|command| session.tool == Tool::Console && !command.observed.has_failed)
+    for command in
+        session.commands.iter().filter(|command| session.tool == Tool::Cmu && !command.observed.has_failed)
     {
         // The server is the last word of both `server 0` and `syncKey 7 2`.
         let server = command.line.split_ascii_whitespace().last().and_then(|word| word.parse::<usize>().ok());
@@ -323,10 +320,7 @@ fn apply_rule<A: ?Sized>(
         return lost("the arguments are not valid");
     }
 
-    if session.tool == Tool::Console
-        && console::NEEDS_CONFIRMATION.contains(&old.name)
-        && !session.is_confirmed
-    {
+    if session.tool == Tool::Cmu && console::NEEDS_CONFIRMATION.contains(&old.name) && !session.is_confirmed {
         match command.answers.first().map(|answer| answer.to_ascii_lowercase()).as_deref() {
             Some("y" | "yes") => {}
             Some("n" | "no") => return Rewrite::Needless("it was answered with n"),

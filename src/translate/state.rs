@@ -13,12 +13,12 @@ use super::variable::{
     expansions, has_variable, is_identifier, is_name_character, marker, pieces, substitute,
 };
 use super::words::Words;
-use crate::command_log::is_masked;
+use crate::tools::command_log::is_masked;
 use protocol::Secret;
 use protocol::user::{UserId, UserType};
 
 /// A value that the new script takes from its environment.
-pub struct Variable {
+pub(crate) struct Variable {
     /// The variable's name, such as `CU_ALICE_PASSWORD`.
     pub name: String,
     pub(super) origin: Origin,

@@ -6,7 +6,7 @@ use super::source::{Command, Session};
 use super::state::State;
 use super::users::is_same_user;
 use super::words::Words;
-use crate::command::attribute_number;
+use crate::tools::grammar::attribute_number;
 use protocol::user::UserType;
 
 /// The commands that never fail, or fail for the same reasons as their translations. Any other command needs an arm in
@@ -70,7 +70,7 @@ pub(super) fn old_only_failure(
             )
         }
         "exit" => {
-            (session.tool == super::Tool::Keys || state.selected_server.is_some(), "it is not in server mode")
+            (session.tool == super::Tool::Kmu || state.selected_server.is_some(), "it is not in server mode")
         }
         "help" => (command.line.split_ascii_whitespace().count() == 1, "the topic is unknown"),
         _ => (false, "the old tool refuses it"),

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use super::variable::has_variable;
-use crate::command::{Argument, Kind, attribute_number};
+use crate::tools::grammar::{Argument, Kind, attribute_number};
 use protocol::attribute::Attribute;
 use protocol::user::UserType;
 

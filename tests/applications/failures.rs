@@ -3,7 +3,7 @@
 use std::fs;
 
 use client::cluster::Dial;
-use cloudhsm::dev::DevCluster;
+use cloudhsm::internal::runner::DevCluster;
 use serde_json::{Value, json};
 use testutils::needs;
 use testutils::process::{kmu, run, utf8};

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use client::cluster::{Cluster, ServerError};
 use client::interrupt::Interrupt;
-use cloudhsm::cmu::{Caution, Session};
-use cloudhsm::console::{EchoedBy, Script};
-use cloudhsm::shell::{self, Unreachable};
+use cloudhsm::internal::cmu::{self, Caution, Session, Unreachable};
+use cloudhsm::internal::runner;
+use cloudhsm::internal::ui::{EchoedBy, Script};
 use protocol::Refusal;
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::key::KeyHandle;
@@ -203,8 +203,8 @@ fn run_script(hsms: Cluster, interrupt: Interrupt, lines: String) -> String {
     let mut session = Session::new(&mut script, hsms, interrupt, runtime);
     session.caution = Caution::Taken;
     // An unreachable server is reported in the output.
-    if shell::start_up(&mut session, false, Unreachable::GiveUp) {
-        shell::run(&mut session, shell::OnError::Continue);
+    if cmu::start_up(&mut session, false, Unreachable::GiveUp) {
+        runner::run(&mut session, runner::OnError::Continue);
     }
     drop(session);
     drop(script);

@@ -3,8 +3,8 @@
 //! The first block of a session starts with `$ ` and its command. Text after a prompt is input; everything else is
 //! expected output, as in a `text` block. Several sessions can be open at once, each with a name after `console`.
 
-use cloudhsm::cmu::COMMANDS;
-use cloudhsm::transcript::markdown::split_prompt;
+use cloudhsm::internal::cmu::COMMANDS;
+use cloudhsm::internal::transcript::markdown::split_prompt;
 
 use super::page::Block;
 

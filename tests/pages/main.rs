@@ -67,7 +67,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:1.14.5",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:2.0.0",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
@@ -81,7 +81,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "    localhost/cloudhsm-mgmt-util:1.14.5 service --dir /var/lib/hsmd/account \\",
+        "    localhost/cloudhsm-mgmt-util:2.0.0 service --dir /var/lib/hsmd/account \\",
         "packaging/try-image does this with podman",
     ),
     (

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use cloudhsm::transcript::markdown::code_blocks;
+use cloudhsm::internal::transcript::markdown::code_blocks;
 
 use super::console;
 

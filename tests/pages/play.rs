@@ -5,8 +5,8 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
-use cloudhsm::transcript::diff;
-use cloudhsm::transcript::markdown::as_shown;
+use cloudhsm::internal::transcript::diff;
+use cloudhsm::internal::transcript::markdown::as_shown;
 use tempfile::TempDir;
 use testutils::background::BackgroundDaemons;
 use testutils::environment::clean_command;

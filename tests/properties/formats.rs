@@ -131,7 +131,7 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     assert_eq!(hex(&past), expected);
     let followed = Event::BareKeyFollowed { handle, key: None, past: past.clone() };
     assert_eq!(hex(&followed), format!("170600{expected}"));
-    assert_eq!(hex(&Event::KeyFollowed { handle, key: None, past }), format!("260600{expected}"));
+    assert_eq!(hex(&Event::KeyReplicated { handle, key: None, past }), format!("260600{expected}"));
     let second = format!("{}0106{expected}", hex(&sim.world.hsm));
     let third = format!("{second}00");
     let fourth = format!("{third}000000");

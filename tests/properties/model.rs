@@ -268,7 +268,7 @@ fn done(work: &Work, request: &Request, number: usize) -> WorkOutput {
         | Work::Unmask(_)
         | Work::MaskAll(_)
         | Work::UnmaskAll(_)
-        | Work::Print(_) => symbolic_crypto::done(work).unwrap(),
+        | Work::Fingerprint(_) => symbolic_crypto::done(work).unwrap(),
     }
 }
 

@@ -92,7 +92,7 @@ fn an_unauthenticated_signature_attempt_is_only_counted() {
     };
     let decision = sim.world.execute(&login.into_request(), SessionId(9));
     assert!(matches!(decision.events[..], [Event::ChallengeUsed(SessionId(9))]));
-    assert!(decision.by_stranger.is_some());
+    assert!(decision.unauthenticated.is_some());
 }
 
 #[test]

@@ -139,7 +139,7 @@ pub(crate) fn done(work: &Work) -> Option<WorkOutput> {
             let read = |object: &Vec<u8>| decode(object).map_err(|_| Refusal::MaskedObjectInvalid);
             Some(WorkOutput::UnmaskedAll(objects.iter().map(read).collect()))
         }
-        Work::Print(of) => {
+        Work::Fingerprint(of) => {
             let prints = of.iter().map(|_| ([1; 16], [2; 16])).collect();
             Some(WorkOutput::Printed { of: of.clone(), family: [3; 16], prints })
         }
@@ -170,7 +170,7 @@ fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {
             let sealed = Blob::opened(wrapped, wrapping, mechanism)?.to_bytes();
             Ok(ComputationOutput::Sealed(SealedBytes { sender: recipient.clone(), sealed }))
         }
-        Computation::TakeInPublic(PublicKeyInfo(bytes)) => {
+        Computation::ImportPublic(PublicKeyInfo(bytes)) => {
             let value = Value::from_bytes(bytes).filter(|value| value.class == KeyClass::Public);
             Ok(ComputationOutput::Key(value.ok_or(Refusal::InvalidInput)?.key().into()))
         }

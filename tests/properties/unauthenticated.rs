@@ -126,13 +126,13 @@ fn password_guesses_and_users_actions_are_recorded_individually() {
     let alice = SessionId(2);
     for _ in 0..3 {
         let guess = world.execute(&model::login(UserType::Cu, "bob", false), anonymous);
-        assert_eq!((guess.events.len(), guess.by_stranger), (2, None));
+        assert_eq!((guess.events.len(), guess.unauthenticated), (2, None));
         let unknown = world.execute(&model::login(UserType::Cu, "nobody", false), anonymous);
-        assert!(unknown.events.is_empty() && unknown.by_stranger.is_some());
+        assert!(unknown.events.is_empty() && unknown.unauthenticated.is_some());
     }
-    assert!(world.execute(&model::login(UserType::Cu, "alice", true), alice).by_stranger.is_none());
+    assert!(world.execute(&model::login(UserType::Cu, "alice", true), alice).unauthenticated.is_none());
     for _ in 0..3 {
         let decision = world.dry_run(&model::create_user("eve"), alice);
-        assert_eq!((decision.events.len(), decision.by_stranger), (1, None));
+        assert_eq!((decision.events.len(), decision.unauthenticated), (1, None));
     }
 }

@@ -1,6 +1,6 @@
 //! Conventions from other consoles that people expect to work.
 
-use cloudhsm::cmu::COMMANDS;
+use cloudhsm::internal::cmu::COMMANDS;
 use testutils::cluster::Cluster;
 use testutils::terminal::{Session, console};
 

@@ -340,7 +340,7 @@ fn nobody_is_offered_the_appliance_user() {
             .attempt("loginHSM AU app_user password")
             .contains("hint: The AU has no secret and cannot log in")
     );
-    for command in cloudhsm::cmu::COMMANDS.iter() {
+    for command in cloudhsm::internal::cmu::COMMANDS.iter() {
         let page = operator.attempt(&format!("help {}", command.name));
         assert!(!page.split(|at: char| !at.is_alphabetic()).any(|word| word == "AU"), "{page}");
     }

@@ -6,7 +6,7 @@
 
 use std::fs;
 
-use cloudhsm::cmu::COMMANDS;
+use cloudhsm::internal::cmu::COMMANDS;
 use testutils::process::{poll, program_path, utf8};
 use testutils::terminal::Session;
 

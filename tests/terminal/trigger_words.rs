@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cloudhsm::{cmu, kmu};
+use cloudhsm::internal::{cmu, kmu};
 use testutils::process::{console, program_path, run, utf8};
 use testutils::terminal::Session;
 

@@ -10,7 +10,7 @@ const OWNED_BY_CLIENT: &str = "Sign Verify Authenticate VerifyCode Encrypt Decry
     WrapHost UnwrapHost DeriveKey CreateKeys KeySource GenerateKey GenerateByTemplate CreatePublicKey \
     CreatePublicByTemplate GenerateRandom ReadAttributes InspectKey ReadPublicKey ReadKeyTemplates ecdsa sealing";
 
-const FRONT_ENDS: [&str; 4] = ["src/cli", "crates/jce/src", "crates/openssl/src", "crates/pkcs11/src"];
+const FRONT_ENDS: [&str; 4] = ["src/tools/cli", "crates/jce/src", "crates/openssl/src", "crates/pkcs11/src"];
 
 #[test]
 fn front_ends_build_no_request_for_a_key_operation() {

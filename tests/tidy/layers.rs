@@ -1,56 +1,28 @@
-//! Enforces the dependencies between the top-level modules of `src/`.
+//! Enforces the dependencies between the modules of `src/`.
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use crate::files;
-use crate::paths::{begins_with, paths};
+use crate::paths::{begins_with, module_of, paths};
 
-/// A top-level directory or file of `src/`.
-struct Layer {
-    name: &'static str,
-    /// The layers, or their submodules, that this one may use.
-    uses: &'static str,
-}
-
-/// The layers from the bottom up: each may use only earlier ones. For the member crates, Cargo enforces this.
-const LAYERS: &[Layer] = &[
-    Layer { name: "outcome", uses: "" },
-    Layer { name: "executable", uses: "" },
-    Layer { name: "plural", uses: "" },
-    Layer { name: "waiting", uses: "" },
-    Layer { name: "sanitize", uses: "" },
-    Layer { name: "successor", uses: "" },
-    Layer { name: "generate", uses: "" },
-    Layer { name: "arguments", uses: "" },
-    Layer { name: "signing", uses: "" },
-    Layer { name: "console", uses: "plural sanitize" },
-    Layer { name: "command_log", uses: "console outcome" },
-    Layer { name: "session", uses: "command_log console outcome waiting" },
-    Layer { name: "command", uses: "console" },
-    Layer { name: "common", uses: "command sanitize" },
-    Layer { name: "configure", uses: "sanitize" },
-    Layer { name: "dev", uses: "plural" },
-    Layer { name: "cmu", uses: "command common console sanitize outcome plural session signing successor" },
-    Layer { name: "kmu", uses: "command common console sanitize outcome session signing" },
-    Layer { name: "cli", uses: "common console sanitize outcome signing successor waiting" },
-    Layer { name: "shell", uses: "cli cmu command common console sanitize kmu outcome session successor" },
-    Layer {
-        name: "testbed",
-        uses: "cli cmu common configure console dev kmu outcome sanitize shell signing",
-    },
-    Layer { name: "transcript", uses: "cli cmu command console kmu outcome plural sanitize shell testbed" },
-    Layer {
-        name: "translate",
-        uses: "cmu command command_log console dev executable kmu outcome shell successor testbed transcript::line",
-    },
-    Layer {
-        name: "programs",
-        uses: "arguments cli cmu command command_log common configure console dev executable generate kmu outcome plural sanitize shell signing testbed transcript translate",
-    },
-    Layer { name: "bin", uses: "configure programs" },
+/// The top-level modules, from the bottom up: each may use only those of earlier rows. For the member crates, Cargo
+/// enforces the layers.
+const LAYERS: [&str; 9] = [
+    "ui executable",
+    "signing configure",
+    "tools",
+    "hsms",
+    "runner",
+    "transcript",
+    "translate",
+    "programs",
+    "internal bin",
 ];
+
+/// The three tools, none of which may use another.
+const TOOLS: [&str; 3] = ["cmu", "kmu", "cli"];
 
 /// The crates with the HSM's rules and requests. They are pure, so their tests need no clock and no network.
 const PURE: [&str; 2] = ["crates/protocol/src", "crates/hsm/src"];
@@ -60,9 +32,28 @@ const RESTRICTED: &str = "aws_lc_rs::rand clap hyper redb rustix rustls rustylin
     std::net std::process std::thread std::time tempfile tokio tokio_rustls tokio_util";
 
 #[test]
-fn layers_use_exactly_their_declared_dependencies() {
-    let wrong: Vec<String> = LAYERS.iter().flat_map(violations).collect();
-    assert!(wrong.is_empty(), "{wrong:#?}");
+fn a_module_uses_only_earlier_layers() {
+    for (file, text) in files(Path::new("src"), "rs") {
+        let module = module_of(&file);
+        let Some(own) = module.first().filter(|name| *name != "bin") else { continue };
+        for path in paths(&file, &text) {
+            let used = path.strip_prefix("crate::").and_then(|path| path.split("::").next());
+            let is_allowed = used.is_none_or(|used| used == own || layer_of(used) < layer_of(own));
+            assert!(is_allowed, "{} uses {path}", file.display());
+        }
+    }
+}
+
+#[test]
+fn no_tool_uses_another() {
+    for own in TOOLS {
+        for (file, text) in files(&Path::new("src/tools").join(own), "rs") {
+            let is_foreign = |path: &String| {
+                TOOLS.iter().any(|tool| *tool != own && begins_with(path, &format!("crate::tools::{tool}")))
+            };
+            assert_eq!(paths(&file, &text).into_iter().find(is_foreign), None, "{}", file.display());
+        }
+    }
 }
 
 #[test]
@@ -73,49 +64,21 @@ fn the_pure_crates_do_no_io() {
     }
 }
 
-fn violations(layer: &Layer) -> Vec<String> {
-    let mut unused: BTreeSet<&str> = layer.uses.split_whitespace().collect();
-    let mut wrong = Vec::new();
-    for (file, text) in layer.files() {
-        for path in paths(&file, &text) {
-            let other = path.strip_prefix("crate::").filter(|path| !begins_with(path, layer.name));
-            let Some(path) = other else { continue };
-            match entry_of(layer.uses, path) {
-                Some(entry) => drop(unused.remove(entry)),
-                None => wrong.push(format!("{} uses {path}", file.display())),
-            }
-        }
-    }
-    wrong.extend(unused.into_iter().map(|entry| format!("{} does not use {entry}", layer.name)));
-    wrong
-}
-
-impl Layer {
-    fn files(&self) -> Vec<(PathBuf, String)> {
-        let mut found = files(Path::new("src"), "rs");
-        let dir = Path::new("src").join(self.name);
-        found.retain(|(path, _)| path.starts_with(&dir) || *path == dir.with_extension("rs"));
-        found
-    }
-}
-
 /// Returns the entry that is a prefix of the path.
 fn entry_of(entries: &'static str, path: &str) -> Option<&'static str> {
     entries.split_whitespace().find(|entry| begins_with(path, entry))
 }
 
+fn layer_of(module: &str) -> usize {
+    let layer = LAYERS.iter().position(|layer| layer.split(' ').any(|name| name == module));
+    layer.unwrap_or_else(|| panic!("{module} is in no layer"))
+}
+
 #[test]
-fn every_layer_is_listed_after_its_dependencies() {
+fn the_layers_list_exactly_the_modules() {
     let found = fs::read_dir("src").unwrap().map(|entry| entry.unwrap().path().with_extension(""));
-    let mut found: BTreeSet<String> =
+    let found: BTreeSet<String> =
         found.map(|path| path.file_name().unwrap().to_string_lossy().into()).collect();
-    assert!(found.remove("lib"), "it only declares the layers");
-    let rows: BTreeSet<String> = LAYERS.iter().map(|layer| layer.name.to_owned()).collect();
-    let mismatches: Vec<_> = found.symmetric_difference(&rows).collect();
-    assert!(mismatches.is_empty(), "modules without a row, or rows without a module: {mismatches:?}");
-    for (at, layer) in LAYERS.iter().enumerate() {
-        let is_before = |entry: &&str| LAYERS[..at].iter().any(|before| begins_with(entry, before.name));
-        let later: Vec<_> = layer.uses.split_whitespace().filter(|entry| !is_before(entry)).collect();
-        assert!(later.is_empty(), "{} must come after {later:?}", layer.name);
-    }
+    let listed = LAYERS.iter().flat_map(|layer| layer.split(' ')).chain(["lib"]).map(str::to_owned);
+    assert_eq!(found, listed.collect());
 }

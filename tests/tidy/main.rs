@@ -16,14 +16,14 @@ mod vocabulary;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use cloudhsm::cmu::COMMANDS;
-use cloudhsm::kmu;
+use cloudhsm::internal::cmu::COMMANDS;
+use cloudhsm::internal::kmu;
 use paths::{begins_with, paths};
 
 /// Paths that only one module of the given directories may use, so that every command reports errors the same way.
 const PLACES: [(&str, &[&str], &str); 2] = [
-    ("rustyline", &["src"], "src/console/terminal"),
-    ("files::write", &["src/cmu", "src/common"], "src/common/output_file.rs"),
+    ("rustyline", &["src"], "src/ui/terminal"),
+    ("files::write", &["src/tools/cmu", "src/tools/sdk3"], "src/tools/sdk3/output_file.rs"),
 ];
 
 #[test]
@@ -68,7 +68,7 @@ fn no_file_is_read_whatever_its_size() {
 fn only_consoles_and_programs_write_to_standard_streams() {
     for (path, text) in ["src", "crates"].into_iter().flat_map(sources) {
         // The last one writes a file that the user has named `/dev/stdout`.
-        let places = ["src/console", "src/programs", "crates/files/src/standard_stream.rs"];
+        let places = ["src/ui", "src/programs", "crates/files/src/standard_stream.rs"];
         let may = places.iter().any(|place| path.starts_with(place));
         let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         let writes = code.any(|line| line.contains("stdout()") || line.contains("stderr()"));
@@ -155,7 +155,7 @@ fn lines_of_code(text: &str) -> usize {
 fn every_command_has_its_file_and_its_transcript() {
     let played: Vec<String> = transcripts().iter().flat_map(|(_, text)| commands_in(text)).collect();
     for command in COMMANDS.iter() {
-        let file = format!("src/cmu/commands/{}.rs", snake_case(command.name));
+        let file = format!("src/tools/cmu/commands/{}.rs", snake_case(command.name));
         assert!(Path::new(&file).exists(), "{file}");
         assert!(played.iter().any(|name| name == command.name), "{} is in no transcript", command.name);
     }
@@ -168,7 +168,7 @@ fn every_command_of_the_key_tool_has_its_file_and_its_transcript() {
     let played: Vec<String> =
         lines.filter_map(|line| Some(line.strip_prefix("Command:")?.trim().to_owned())).collect();
     for command in kmu::COMMANDS.iter() {
-        let file = format!("src/kmu/commands/{}.rs", snake_case(command.name));
+        let file = format!("src/tools/kmu/commands/{}.rs", snake_case(command.name));
         assert!(Path::new(&file).exists(), "{file}");
         let is_played = played.iter().any(|line| line.split(' ').next() == Some(command.name));
         assert!(is_played, "{} is in no transcript", command.name);

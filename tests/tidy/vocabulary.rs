@@ -28,21 +28,8 @@ const WORDS: [(&str, &str); 12] = [
 const WORDS_IN_TYPES: [(&str, &str); 3] =
     [("making", "generate, import"), ("question", "request, prompt"), ("room", "capacity, layer")];
 
-/// Variants, fields and trait methods of a format or the public API, which can have no alias.
-/// Each is allowed only below the given path; an empty path allows it everywhere.
-const FIXED_NAMES: [(&str, &str); 11] = [
-    ("Door", ""),
-    ("Folder", ""),
-    ("IsTrouble", "crates/monitoring"),
-    ("Rehearse", ""),
-    ("Troubles", "crates/service"),
-    ("blame", "src"),
-    ("by_stranger", ""),
-    ("folder", "src/dev"),
-    ("rehearsed", ""),
-    ("strangers", "crates/hsmd/src"),
-    ("troubles", "crates/hsmd/src/serving"),
-];
+/// The one name with such a word that the manual's Rust interface has: `Round::Rehearse`.
+const FIXED_NAME: &str = "Rehearse";
 
 /// Openings that hide the subject of a doc comment.
 const OPENINGS: [&str; 7] = ["It ", "Its ", "Those ", "The same ", "The same,", "The same.", "They "];
@@ -54,29 +41,19 @@ fn names_and_comments_use_standard_terms() {
 
 #[test]
 fn doc_comments_name_their_subject() {
-    assert_no_violations(|_, text| vague_doc_comments(text));
+    assert_no_violations(vague_doc_comments);
 }
 
 #[test]
 fn unrelated_values_have_their_own_let() {
-    assert_no_violations(|_, text| tuple_bindings(text.parse().unwrap()));
-}
-
-#[test]
-fn every_fixed_name_is_in_use() {
-    let sources = checked_sources();
-    for (name, scope) in FIXED_NAMES {
-        let mut candidates =
-            sources.iter().filter(|(path, text)| path.starts_with(scope) && text.contains(name));
-        assert!(candidates.any(|(_, text)| names_in(text).contains(&name.to_owned())), "{name}");
-    }
+    assert_no_violations(|text| tuple_bindings(text.parse().unwrap()));
 }
 
 #[test]
 fn the_checks_find_violations_and_nothing_else() {
     let bad =
         "/// It lists two folders.\nfn list(hsm_folder: &TLSQuestion) { let (a, mut b) = (1, f(2, 3)); }";
-    assert_eq!(private_words(Path::new("src/lib.rs"), bad).len(), 3);
+    assert_eq!(private_words(bad).len(), 3);
     assert_eq!(vague_doc_comments(bad).len(), 1);
     assert_eq!(tuple_bindings(bad.parse().unwrap()).len(), 1);
 
@@ -88,15 +65,15 @@ fn the_checks_find_violations_and_nothing_else() {
             let (Some(c), Some(d)) = (a, b) else { return };
             let (e, f) = (c + d);
         }"#;
-    assert_eq!(private_words(Path::new("src/lib.rs"), good), [""; 0]);
+    assert_eq!(private_words(good), [""; 0]);
     assert_eq!(vague_doc_comments(good), [""; 0]);
     assert_eq!(tuple_bindings(good.parse().unwrap()), [""; 0]);
 }
 
-fn assert_no_violations(check: impl Fn(&Path, &str) -> Vec<String>) {
+fn assert_no_violations(check: impl Fn(&str) -> Vec<String>) {
     let mut violations = Vec::new();
     for (path, text) in checked_sources() {
-        violations.extend(check(&path, &text).iter().map(|found| format!("{}: {found}", path.display())));
+        violations.extend(check(&text).iter().map(|found| format!("{}: {found}", path.display())));
     }
     violations.sort();
     violations.dedup();
@@ -108,11 +85,9 @@ fn checked_sources() -> Vec<(PathBuf, String)> {
     all.filter(|(path, _)| path != Path::new(file!())).collect()
 }
 
-fn private_words(path: &Path, text: &str) -> Vec<String> {
-    let is_fixed =
-        |name: &str| FIXED_NAMES.iter().any(|(fixed, scope)| *fixed == name && path.starts_with(scope));
+fn private_words(text: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for name in BTreeSet::from_iter(names_in(text)).iter().filter(|name| !is_fixed(name)) {
+    for name in BTreeSet::from_iter(names_in(text)).iter().filter(|name| *name != FIXED_NAME) {
         let in_type = replacement(name, &WORDS_IN_TYPES).filter(|_| name.starts_with(char::is_uppercase));
         found.extend(replacement(name, &WORDS).or(in_type).map(|term| format!("`{name}`: use {term}")));
     }

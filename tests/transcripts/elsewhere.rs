@@ -4,10 +4,10 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 
 use client::cluster::Dial;
-use cloudhsm::cmu::{Caution, OnRefusal};
-use cloudhsm::console::{Console, Input};
-use cloudhsm::shell::{self, OnError, Tool};
-use cloudhsm::testbed::{SessionOptions, Testbed};
+use cloudhsm::internal::cmu::{Caution, OnRefusal};
+use cloudhsm::internal::runner::{self, OnError, Tool};
+use cloudhsm::internal::runner::{Runner, SessionOptions};
+use cloudhsm::internal::ui::{Console, Input};
 use protocol::Secret;
 
 /// A session on its own thread, which ends at the first command that fails.
@@ -38,9 +38,9 @@ impl Elsewhere {
                 on_refusal: OnRefusal::Ignore,
                 ..Default::default()
             };
-            Testbed::existing(dials)
+            Runner::existing(dials)
                 .session((tool, None), &mut console, options, |shell| {
-                    shell::run(shell.unwrap(), OnError::Stop)
+                    runner::run(shell.unwrap(), OnError::Stop)
                 })
                 .unwrap();
             console.printed

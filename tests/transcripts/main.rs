@@ -11,7 +11,7 @@ mod stage;
 use std::fs;
 use std::path::Path;
 
-use cloudhsm::transcript::{Strictness, UnplayedReason, diff, replay_staged};
+use cloudhsm::internal::transcript::{Strictness, UnplayedReason, diff, replay_staged};
 use libtest_mimic::{Arguments, Failed, Trial};
 
 use stage::Stage;
@@ -53,7 +53,7 @@ fn check(path: &Path) -> Result<(), Failed> {
 fn play(transcript: &str) -> Result<String, String> {
     assert!(transcript.starts_with("# "), "the first line says what the transcript shows");
     let stage = Stage::start(transcript);
-    let played = replay_staged(transcript, stage.testbed(), &stage, Strictness::Exact)?;
+    let played = replay_staged(transcript, stage.runner(), &stage, Strictness::Exact)?;
     let marks = (2..).zip(transcript.lines()).filter(|(_, line)| line.starts_with(NEVER_FIRES));
     let expected: Vec<_> = marks.map(|(number, _)| (number, UnplayedReason::NeverFired)).collect();
     let unplayed: Vec<_> = played.unplayed.iter().map(|line| (line.number, line.reason)).collect();

@@ -1,4 +1,4 @@
-//! The cluster of a transcript, and the directives that no user needs. All others go to the testbed.
+//! The cluster of a transcript, and the directives that no user needs. All others go to the runner.
 //!
 //! `[DIR]` stands for an empty temporary directory, in input and in output.
 //!
@@ -21,8 +21,8 @@ use std::cell::{Cell, RefCell};
 use std::fs;
 
 use client::cluster::{Dial, Owner};
-use cloudhsm::shell::Tool;
-use cloudhsm::testbed::{ClusterPlan, Preparation, Setup, Site, Storage, Testbed};
+use cloudhsm::internal::runner::Tool;
+use cloudhsm::internal::runner::{ClusterPlan, Preparation, Runner, Setup, Site, Storage};
 use hsmd::storage::directory::CA;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
@@ -33,9 +33,9 @@ use crate::elsewhere::Elsewhere;
 
 pub(crate) struct Stage {
     elsewhere: RefCell<Option<Elsewhere>>,
-    cluster: Testbed,
+    cluster: Runner,
     /// The servers of the sessions, if their configuration is not the cluster's own.
-    configured: Option<Testbed>,
+    configured: Option<Runner>,
     _foreign: Option<Servers>,
     /// Whether the directives that come now have already run.
     is_catching_up: Cell<bool>,
@@ -54,9 +54,9 @@ impl Stage {
         let plan = ClusterPlan { storage, ..ClusterPlan::default() }.as_stated_in(transcript);
         // The list of servers is fixed from the start, so a clone that it includes must exist by then.
         let setup = transcript.split_once("#! with a foreign HSM").map(|(above, _)| Setup::of(above));
-        let cluster = Testbed::start_with(plan, setup.as_ref(), &Preparation::default()).unwrap();
+        let cluster = Runner::start_with(plan, setup.as_ref(), &Preparation::default()).unwrap();
         let foreign = setup.map(|_| Servers::start(1));
-        let dials_at = |site| cluster.dials(Tool::Console, Some(site)).unwrap_or_default();
+        let dials_at = |site| cluster.dials(Tool::Cmu, Some(site)).unwrap_or_default();
         let mut dials = dials_at(Site::Original);
         if has("on disk") {
             dials.iter_mut().for_each(|dial| dial.owner = Owner::File(directory.path().join(CA)));
@@ -66,7 +66,7 @@ impl Stage {
         Self {
             elsewhere: RefCell::default(),
             cluster,
-            configured: (has("on disk") || foreign.is_some()).then(|| Testbed::existing(dials)),
+            configured: (has("on disk") || foreign.is_some()).then(|| Runner::existing(dials)),
             is_catching_up: Cell::new(foreign.is_some()),
             _foreign: foreign,
             has_person: has("person"),
@@ -74,22 +74,22 @@ impl Stage {
         }
     }
 
-    /// Returns the testbed on which the sessions run.
-    pub(crate) fn testbed(&self) -> &Testbed {
+    /// Returns the runner on which the sessions run.
+    pub(crate) fn runner(&self) -> &Runner {
         self.configured.as_ref().unwrap_or(&self.cluster)
     }
 
     fn run_elsewhere(&self, words: &[&str]) {
         let mut elsewhere = self.elsewhere.borrow_mut();
-        let dials = self.testbed().dials(Tool::Console, None).unwrap();
+        let dials = self.runner().dials(Tool::Cmu, None).unwrap();
         match words {
             ["quit"] => elsewhere.take().unwrap().quit(),
             ["key_mgmt_util", "on", "server", number] => {
                 let dial = dials[number.parse::<usize>().unwrap()].clone();
-                assert!(elsewhere.replace(Elsewhere::start(Tool::Keys, vec![dial])).is_none());
+                assert!(elsewhere.replace(Elsewhere::start(Tool::Kmu, vec![dial])).is_none());
             }
             _ => {
-                elsewhere.get_or_insert_with(|| Elsewhere::start(Tool::Console, dials)).run(&words.join(" "));
+                elsewhere.get_or_insert_with(|| Elsewhere::start(Tool::Cmu, dials)).run(&words.join(" "));
             }
         }
     }
@@ -101,7 +101,7 @@ impl Stage {
     }
 }
 
-impl cloudhsm::transcript::Stage for &Stage {
+impl cloudhsm::internal::transcript::Stage for &Stage {
     fn direct(&mut self, directive: &str) -> Result<String, String> {
         let directive = self.typed(directive);
         let read = |path| fs::read(path).unwrap();
@@ -127,7 +127,7 @@ impl cloudhsm::transcript::Stage for &Stage {
             ["openssl", ref arguments @ ..] => {
                 drop(run(clean_command("openssl").args(arguments), "").with_code(0));
             }
-            ["options", ..] => return self.testbed().direct(&directive),
+            ["options", ..] => return self.runner().direct(&directive),
             _ => return (&self.cluster).direct(&directive),
         }
         Ok(String::new())

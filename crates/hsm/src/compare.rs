@@ -29,7 +29,7 @@ impl Decide for PrintUsers {
         let (family, prints) = match context.env.worked {
             Some(WorkOutput::Printed { of, family, prints }) if *of == hashes => (*family, prints),
             // Either no fingerprints were computed yet, or a password has changed since.
-            _ => return Err(RuleError::Needs(Work::Print(hashes))),
+            _ => return Err(RuleError::Needs(Work::Fingerprint(hashes))),
         };
         // For a CU there are no fingerprints, so every user's `details` are `None`.
         let mut prints = prints.iter();

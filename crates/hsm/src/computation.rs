@@ -28,8 +28,7 @@ pub enum Computation {
     /// Decrypts data with a wrapping mechanism, and encrypts the plaintext for `recipient`, a key of the caller.
     UnwrapHost { wrapping: Material, mechanism: WrapMechanism, wrapped: WrappedBytes, recipient: Vec<u8> },
     /// Imports a public key.
-    #[doc(alias = "ImportPublic")]
-    TakeInPublic(PublicKeyInfo),
+    ImportPublic(PublicKeyInfo),
     /// Decrypts the stored value of a public key.
     ReadPublic(Material),
     /// Signs a hash with a private key.

@@ -125,7 +125,7 @@ impl Context<'_> {
         mut commands: Vec<AuditedCommand>,
     ) -> Decision {
         if self.user().is_err() && !events.iter().any(Event::is_lasting) {
-            return Decision { verdict, events, by_stranger: commands.pop() };
+            return Decision { verdict, events, unauthenticated: commands.pop() };
         }
 
         // A session that has joined another session's login gets its login record before its first audited command.
@@ -141,7 +141,7 @@ impl Context<'_> {
             head = record.head();
             events.push(record.into());
         }
-        Decision { verdict, events, by_stranger: None }
+        Decision { verdict, events, unauthenticated: None }
     }
 
     /// Replays the reply to an operation that was already committed, if the request has the same password.
@@ -215,7 +215,7 @@ impl<O: Decide> Visit<O> for Context<'_> {
 
 impl Decision {
     fn without_events(verdict: Verdict) -> Self {
-        Self { verdict, events: Vec::new(), by_stranger: None }
+        Self { verdict, events: Vec::new(), unauthenticated: None }
     }
 }
 

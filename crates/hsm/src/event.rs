@@ -84,7 +84,7 @@ pub enum Event {
     Tallied(CountedRecord),
     /// A locked-out user was unlocked, not by a client but by the owner of the HSM's directory on its host.
     Unlocked(UserId),
-    /// The form of [`KeyFollowed`](Self::KeyFollowed) that earlier releases wrote, without the key's properties.
+    /// The form of [`KeyReplicated`](Self::KeyReplicated) that earlier releases wrote, without the key's properties.
     BareKeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
     /// All HSMs of the cluster know that these keys are deleted, so this HSM drops the keys' histories.
     DeletionsForgotten(Vec<KeyHandle>),
@@ -125,8 +125,7 @@ pub enum Event {
         session: Option<SessionId>,
     },
     /// A key and its history were replicated from another HSM. A `key` of `None` is a deletion.
-    #[doc(alias = "KeyReplicated")]
-    KeyFollowed {
+    KeyReplicated {
         handle: KeyHandle,
         #[serde(with = "key_format::optional")]
         key: Option<Key>,
@@ -199,7 +198,7 @@ impl Event {
             | Self::ValueMarked(_)
             | Self::UserLost(_)
             | Self::KeyTimestamped { .. }
-            | Self::KeyFollowed { .. }
+            | Self::KeyReplicated { .. }
             | Self::DeletionsForgotten(_)
             | Self::KeyDeleted(_)
             | Self::KeyShared { .. }

@@ -163,7 +163,7 @@ impl Decide for CreatePublicKey {
         let id = self.id.clone();
         let template = Template { label, id, lifetime: self.lifetime, ..Template::default() };
         context.check_template(&template, &[KeyClass::Public])?;
-        let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
+        let key = context.computed(Computation::ImportPublic(self.key.clone()), ComputationOutput::key)?;
         // This request imports a key as AWS's Client SDK 3 does, and that SDK does not support Ed25519.
         if key.attributes.is_ed25519() {
             return Err(Refusal::InvalidInput.into());
@@ -175,7 +175,7 @@ impl Decide for CreatePublicKey {
 impl Decide for CreatePublicByTemplate {
     fn decide(&self, context: &Context<'_>) -> RuleResult<KeyHandle> {
         context.check_key_templates(slice::from_ref(&self.template))?;
-        let key = context.computed(Computation::TakeInPublic(self.key.clone()), ComputationOutput::key)?;
+        let key = context.computed(Computation::ImportPublic(self.key.clone()), ComputationOutput::key)?;
         let (key, template) = with_template(key, &self.template);
         context.import_key(&template, key)
     }

@@ -45,7 +45,7 @@ impl Hsm {
             }
             Event::BareKeyFollowed { handle, key, past } => {
                 let key = key.as_ref().map(|key| self.with_existing_properties(*handle, key));
-                self.apply(&Event::KeyFollowed { handle: *handle, key, past: past.clone() });
+                self.apply(&Event::KeyReplicated { handle: *handle, key, past: past.clone() });
             }
             Event::KeyCameFrozen(handle) => self.freeze(*handle),
             Event::KeyFrozen(handle) => self.track_changes(&[*handle], |hsm| hsm.freeze(*handle)),

@@ -209,8 +209,7 @@ pub struct Decision {
     /// The command, if it came from an unauthenticated client and changes nothing that is stored. Such a command gets
     /// no audit record of its own. The caller must count it in [`AuditCounts`], and later record the counts with
     /// [`Hsm::tallied`].
-    #[doc(alias = "unauthenticated")]
-    pub by_stranger: Option<AuditedCommand>,
+    pub unauthenticated: Option<AuditedCommand>,
 }
 
 impl Hsm {
@@ -276,7 +275,7 @@ impl Hsm {
             Event::AttributeSet { handle, attribute, value } => {
                 self.track_changes(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
             }
-            Event::KeyFollowed { handle, key, past } => self.apply_replicated(*handle, key.as_ref(), past),
+            Event::KeyReplicated { handle, key, past } => self.apply_replicated(*handle, key.as_ref(), past),
             Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.histories.forget(*handle)),
             Event::QuorumKeySet { id, key } => self.set_quorum_key(*id, key.as_ref()),
             Event::MValueSet { service: Service::Cluster, m } => self.mutual_tls.m_value = *m,

@@ -46,7 +46,7 @@ impl Hsm {
             // removes the key together with its history, as if the HSM had never had it.
             LostObject::Key(handle) => {
                 self.keys.get(*handle)?;
-                Ok(vec![Event::KeyFollowed { handle: *handle, key: None, past: History::default() }])
+                Ok(vec![Event::KeyReplicated { handle: *handle, key: None, past: History::default() }])
             }
         }
     }

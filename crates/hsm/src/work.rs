@@ -34,8 +34,7 @@ pub enum Work {
     /// Decrypts several masked objects.
     UnmaskAll(Vec<Vec<u8>>),
     /// Computes the fingerprints of password hashes.
-    #[doc(alias = "Fingerprint")]
-    Print(Vec<PasswordHash>),
+    Fingerprint(Vec<PasswordHash>),
     /// Generates 32 random bytes.
     Random,
     /// Runs a computation with key values.

@@ -14,7 +14,7 @@ use hsmd::storage::directory::{DirectoryError, hsm_directories};
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum WaitError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{directory}: not running after {1} s; the log of `hsmd run` or `hsmd service` may say why", directory = .0.display())]
     TimedOut(PathBuf, u64),
     #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]

@@ -16,17 +16,18 @@ use super::script_options::ScriptOptions;
 use super::secrets::{command_value, secret};
 use super::sign::SignArguments;
 use super::translate::TranslateArguments;
-use crate::arguments::arguments;
 use crate::configure::{CONSOLE_FILE, exec_advice};
-use crate::console::{self, Console, Language, LineRules, Lines, Output, Script, Source, Verbosity};
-use crate::generate::Artifact;
+use crate::programs::arguments::arguments;
 use crate::programs::error::{ProgramError, PromptError};
 use crate::programs::exec_config::ExecConfig;
-use crate::programs::options::{DevArguments, TerminalArguments, with_bare_dev, with_env};
+use crate::programs::generate::Artifact;
+use crate::programs::options::{DevArguments, with_bare_dev, with_env};
 use crate::programs::{config_argument, help, usage, with_manual};
-use crate::sanitize::shell_argument;
-use crate::shell::{OnError, Prompt, Tool, code, for_command_line};
-use crate::testbed::{Driver, SessionArguments};
+use crate::runner::{Driver, OnError, SessionArguments, TerminalArguments, code};
+use crate::tools::Tool;
+use crate::tools::advice::misplaced::{Prompt, for_command_line};
+use crate::ui::sanitize::shell_argument;
+use crate::ui::{self, Console, Language, LineRules, Lines, Output, Script, Source, Verbosity};
 
 /// The CloudHSM management console
 ///
@@ -171,7 +172,7 @@ impl Arguments {
         let script = if self.has_script() {
             let mut sources = self.script.open()?;
             sources.extend(self.prompt.then(Source::prompt));
-            console::script_of(sources, language)
+            ui::script_of(sources, language)
         } else {
             Lines::Stdin.into_script(language)
         };
@@ -197,7 +198,7 @@ impl Arguments {
     /// them in the exit code.
     pub(super) fn driver(&self) -> Driver {
         match self.output {
-            Output::Text if !self.has_script() && console::is_at_terminal() => Driver::Person,
+            Output::Text if !self.has_script() && ui::is_at_terminal() => Driver::Person,
             Output::Text => Driver::Script,
             Output::Json => Driver::JsonScript,
         }
@@ -226,7 +227,7 @@ impl Arguments {
     /// Returns the name of a missing file as an error may quote it. The name may really be a misplaced password, so
     /// whatever could be a password is masked.
     pub(super) fn masked(&self, name: &str) -> String {
-        usage::shown(Tool::Console, &usage::before(&self.words, name), name)
+        usage::shown(Tool::Cmu, &usage::before(&self.words, name), name)
     }
 }
 
@@ -234,15 +235,14 @@ impl Arguments {
 /// error explains how to run it.
 pub(super) fn parse() -> Arguments {
     let words = with_bare_dev(arguments(secret));
-    let parsed =
-        usage::parse(Tool::Console, &words).or_else(|error| with_implied_config(&words).ok_or(error));
+    let parsed = usage::parse(Tool::Cmu, &words).or_else(|error| with_implied_config(&words).ok_or(error));
     match parsed {
         // A syntax check takes scripts in place of CONFIG.
         Ok(arguments) if arguments.syntax_check => Arguments { words, ..arguments },
         Ok(arguments) => {
             let arguments = Arguments { words, ..arguments };
             let Some(error) = misplaced_argument_error(&arguments) else { return arguments };
-            console::report(&format!("{}: {error}", super::PROGRAM));
+            ui::report(&format!("{}: {error}", super::PROGRAM));
             process::exit(code::WRONG.into())
         }
         Err(mut error) if error.use_stderr() => {
@@ -267,26 +267,26 @@ pub(super) fn parse() -> Arguments {
                 && let Some(hint) =
                     misplaced.find_map(|(_, word)| usage_hint(word).or_else(|| script_hint(word)))
             {
-                console::report(&hint);
+                ui::report(&hint);
             }
 
             // clap lists the alternatives of the missing group `cluster`, separated by `|`. CONFIG is among them.
             let lacks_cluster =
                 error.kind() == ErrorKind::MissingRequiredArgument && error.to_string().contains("|CONFIG|");
             if lacks_cluster && let Some(advice) = exec_advice(super::PROGRAM) {
-                console::report(&format!("\n{advice}"));
+                ui::report(&format!("\n{advice}"));
             } else if words.len() == 1 {
                 // The packages install a template, which does not load until it has been configured.
                 if Config::load(Path::new(CONSOLE_FILE)).is_ok() {
                     let command = format!("{} {CONSOLE_FILE}", super::PROGRAM);
-                    console::report(&format!("\nTo use the installed configuration:\n  {command}"));
+                    ui::report(&format!("\nTo use the installed configuration:\n  {command}"));
                 }
-                console::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
+                ui::report(&format!("\nTo try it on two built-in HSMs:\n  {} --dev 2", super::PROGRAM));
             }
 
             process::exit(error.exit_code())
         }
-        Err(error) => console::exit_with_usage(super::PROGRAM, &error),
+        Err(error) => ui::exit_with_usage(super::PROGRAM, &error),
     }
 }
 
@@ -371,7 +371,7 @@ fn script_hint(name: &str) -> Option<String> {
 /// Returns whether a file has commands, and no JSON. A pipe is not examined, because it can be read only once.
 pub(super) fn has_commands(path: &Path) -> bool {
     files::read_regular_text(path, files::limit::SCRIPT).is_ok_and(|text| {
-        text.lines().any(|line| Tool::Console.is_whole_command(line))
+        text.lines().any(|line| Tool::Cmu.is_whole_command(line))
             && !text.lines().any(|line| line.trim_start().starts_with('{'))
     })
 }

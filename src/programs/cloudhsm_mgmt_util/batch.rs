@@ -16,7 +16,7 @@ use client::interrupt::Interrupt;
 use signal_hook::consts::SIGQUIT;
 use tempfile::TempDir;
 
-use crate::console;
+use crate::ui;
 
 /// How often the main thread looks for a signal.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -156,15 +156,15 @@ impl Worker {
 
 /// Makes the first signal cancel the run. SIGQUIT ends the program at once, as does a first signal after the run.
 fn watch_signals(shared: Arc<Shared>) -> io::Result<()> {
-    console::set_signal_handler(&console::not_ignored(&console::ENDING_SIGNALS), move |signal, _| {
+    ui::set_signal_handler(&ui::not_ignored(&ui::ENDING_SIGNALS), move |signal, _| {
         let is_first = shared.signal.compare_exchange(0, signal, Ordering::SeqCst, Ordering::SeqCst).is_ok();
         if signal == SIGQUIT || (is_first && shared.is_over.load(Ordering::SeqCst)) {
-            console::exit_by_signal(signal);
+            ui::exit_by_signal(signal);
         } else if is_first {
             shared.cancellation.raise();
             thread::spawn(move || {
                 thread::sleep(FORCED_EXIT_DELAY);
-                console::exit_by_signal(signal);
+                ui::exit_by_signal(signal);
             });
         }
     })
@@ -228,7 +228,7 @@ impl Progress {
     fn show(&mut self, text: &str) {
         if self.is_on && self.width + text.len() > 0 {
             // Progress is not part of the result, so it may get lost.
-            let _ = write!(console::Stream::Error, "\r{:1$}\r{text}", "", self.width);
+            let _ = write!(ui::Stream::Error, "\r{:1$}\r{text}", "", self.width);
             self.width = text.len();
         }
     }

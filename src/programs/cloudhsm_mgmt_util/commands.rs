@@ -2,9 +2,9 @@
 
 use clap::Args;
 
-use crate::cmu::help;
-use crate::console;
 use crate::programs::error::ProgramError;
+use crate::tools::cmu::help;
+use crate::ui;
 
 /// List the console's commands, or describe one, without a connection
 #[derive(Args)]
@@ -18,6 +18,6 @@ impl CommandsArguments {
     /// Prints the help.
     pub(super) fn run(&self) -> Result<(), ProgramError> {
         let help = help(self.command.as_deref())?;
-        Ok(console::write_stdout(help.as_bytes())?)
+        Ok(ui::write_stdout(help.as_bytes())?)
     }
 }

@@ -8,12 +8,13 @@ use tokio::runtime::Builder;
 use wire::Limits;
 
 use super::PROGRAM;
-use crate::cmu::Session;
 use crate::configure::{advice, bypass_warning};
-use crate::console;
+use crate::hsms::ExpectedCluster;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
-use crate::testbed::{ExpectedCluster, Testbed};
+use crate::runner::Runner;
+use crate::tools::cmu::Session;
+use crate::ui;
 
 /// One or more configuration files, such as those of a cluster and its clone.
 pub(super) struct ConfigFiles {
@@ -42,7 +43,7 @@ impl ConfigFiles {
         for path in paths {
             let config = Config::load(path)?;
             tracing::debug!(?path, servers = config.servers().count(), "configuration");
-            console::warn(PROGRAM, config.warnings());
+            ui::warn(PROGRAM, config.warnings());
             files.push((path.clone(), config));
         }
         Self::merge(files, discovery_limits).map(Some)
@@ -73,7 +74,7 @@ impl ConfigFiles {
         let expected_clusters = files.iter().filter_map(|(path, _)| ExpectedCluster::of(path)).collect();
         let loaded = Self { files, merged, dials, expected_clusters };
         if let Some(warning) = bypass_warning(&loaded.names(), loaded.merged.servers()) {
-            console::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
+            ui::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
         }
         Ok(loaded)
     }
@@ -84,17 +85,17 @@ impl ConfigFiles {
         Some(path)
     }
 
-    /// Returns the testbed, from which sessions on these HSMs start. With several files, the HSMs never count as a test
+    /// Returns the runner, from which sessions on these HSMs start. With several files, the HSMs never count as a test
     /// cluster, because one of the files may be for production.
-    pub(super) fn testbed(&self) -> Testbed {
-        let mut testbed = match self.only_path() {
-            Some(path) => Testbed::configured(path, self.dials.clone()),
-            None => Testbed::existing(self.dials.clone()),
+    pub(super) fn runner(&self) -> Runner {
+        let mut runner = match self.only_path() {
+            Some(path) => Runner::configured(path, self.dials.clone()),
+            None => Runner::existing(self.dials.clone()),
         };
-        testbed.environment.config = self.only_path().map(Path::to_owned);
-        testbed.environment.sets_e2e = self.merged.sets_e2e();
-        testbed.environment.expected_clusters.clone_from(&self.expected_clusters);
-        testbed
+        runner.environment.config = self.only_path().map(Path::to_owned);
+        runner.environment.sets_e2e = self.merged.sets_e2e();
+        runner.environment.expected_clusters.clone_from(&self.expected_clusters);
+        runner
     }
 
     /// Warns about servers that have the same name, and about cluster members that no file lists, because changes would
@@ -107,7 +108,7 @@ impl ConfigFiles {
                 .iter()
                 .filter_map(|unlisted| self.unlisted_warning(unlisted)),
         );
-        console::warn(PROGRAM, &warnings);
+        ui::warn(PROGRAM, &warnings);
     }
 
     /// Returns the paths of the files, for a message.

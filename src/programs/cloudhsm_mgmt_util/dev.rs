@@ -3,11 +3,11 @@
 use std::io::{self, IsTerminal};
 
 use super::arguments::Arguments;
-use crate::console::{self, TerminalMode};
-use crate::dev::DevCluster;
-use crate::plural::counted;
+use crate::hsms::dev::DevCluster;
 use crate::programs::error::ProgramError;
-use crate::testbed::Testbed;
+use crate::runner::Runner;
+use crate::ui::plural::counted;
+use crate::ui::{self, TerminalMode};
 
 const ACTIVATION: &str = "\
 New HSMs are activated by: loginHSM PRECO admin password
@@ -22,15 +22,15 @@ const LOGIN_FOR_SCRIPTS: &str = "Log in with: loginHSM CO admin -hpswd  (see hel
 
 /// Starts the cluster, or joins it if another program already runs it. Then prepares the cluster, and prints the
 /// banner.
-pub(super) fn start(arguments: &Arguments) -> Result<Testbed, ProgramError> {
-    let testbed = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
-    if let Some(dev) = testbed.dev() {
-        console::report(&banner(dev, &testbed, arguments));
+pub(super) fn start(arguments: &Arguments) -> Result<Runner, ProgramError> {
+    let runner = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
+    if let Some(dev) = runner.clusters.dev() {
+        ui::report(&banner(dev, &runner, arguments));
     }
-    Ok(testbed)
+    Ok(runner)
 }
 
-fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String {
+fn banner(dev: &DevCluster, runner: &Runner, arguments: &Arguments) -> String {
     let size = dev.dials.len();
     let hsms = counted(size, "HSM");
     let program = if dev.is_joined() { "another" } else { "this" };
@@ -38,7 +38,7 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
         Some(directory) => format!("kept in {}", directory.display()),
         None => "gone when this program ends".to_owned(),
     };
-    let clone = testbed.clone_size().map(|count| {
+    let clone = runner.clusters.clone_size().map(|count| {
         format!(
             "Its clone has {}, from server {size} on, and is gone when this program ends.\n",
             counted(count, "HSM")
@@ -47,10 +47,10 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
     let clone = clone.unwrap_or_default();
 
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
-    let login = first_steps(testbed, arguments, mode);
+    let login = first_steps(runner, arguments, mode);
     let terminal_tip = match mode {
         // If the input or the output is a pipe or a file, as with `| tee log`, `--terminal full` has no effect.
-        _ if !console::is_at_terminal() => "",
+        _ if !ui::is_at_terminal() => "",
         Some(TerminalMode::Full | TerminalMode::Plain) => "",
         Some(TerminalMode::Auto) | None => " --terminal full turns on suggestions and paging from the start.",
     };
@@ -65,15 +65,15 @@ fn banner(dev: &DevCluster, testbed: &Testbed, arguments: &Arguments) -> String 
 /// A program such as expect may wait for the word "password", and would take the banner for a prompt. If standard error
 /// is a terminal and no shell with job control has started this process, such a program may have created the terminal.
 /// The word is then avoided, unless the terminal mode is `full`.
-fn first_steps(testbed: &Testbed, arguments: &Arguments, mode: Option<TerminalMode>) -> String {
-    let (steps, for_scripts) = match testbed.default_login() {
+fn first_steps(runner: &Runner, arguments: &Arguments, mode: Option<TerminalMode>) -> String {
+    let (steps, for_scripts) = match runner.default_login() {
         Some(line) => (format!("Log in with: {line}\n"), LOGIN_FOR_SCRIPTS),
-        None if testbed.is_activated() => return String::new(),
+        None if runner.is_activated() => return String::new(),
         // A script may activate the cluster with its `#! setup`, and the advised login would then fail.
         None if !arguments.is_typed() => return String::new(),
         None => (ACTIVATION.to_owned(), ACTIVATION_FOR_SCRIPTS),
     };
     let may_say_password =
-        mode == Some(TerminalMode::Full) || !io::stderr().is_terminal() || console::is_job_of_a_shell();
+        mode == Some(TerminalMode::Full) || !io::stderr().is_terminal() || ui::is_job_of_a_shell();
     if may_say_password { steps } else { for_scripts.to_owned() }
 }

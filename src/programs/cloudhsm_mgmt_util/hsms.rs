@@ -11,17 +11,17 @@ use files::{AccessLog, Protection};
 use super::PROGRAM;
 use super::batch::Worker;
 use super::config::ConfigFiles;
-use super::text_file::TextFile;
-use crate::console;
-use crate::dev::{DEFAULT_NODES, TypeArguments};
-use crate::kmu::Build;
-use crate::plural::counted;
+use crate::hsms::dev::{DEFAULT_NODES, TypeArguments};
+use crate::hsms::{ClusterPlan, StandingFaults};
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
-use crate::shell::OnError;
-use crate::testbed::{ClusterPlan, Preparation, Printed, SessionArguments, Setup, StandingFaults, Testbed};
+use crate::runner::{OnError, Preparation, Printed, Runner, SessionArguments, Setup};
+use crate::tools::kmu::Build;
+use crate::transcript::text_file::TextFile;
 use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
+use crate::ui;
+use crate::ui::plural::counted;
 
 #[derive(Args)]
 #[command(mut_args = crate::programs::help::rare(&["hsm_type", "cluster_mode", "allow_unreachable", "on_error"]))]
@@ -108,7 +108,7 @@ impl Hsms {
     /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
-            Source::Configured(config) if !config.testbed().supports_directives() => {
+            Source::Configured(config) if !config.runner().clusters.supports_directives() => {
                 ClusterKind::WithoutDirectives
             }
             Source::Configured(_) | Source::Development(..) => ClusterKind::WithDirectives,
@@ -117,13 +117,13 @@ impl Hsms {
 
     /// Returns whether the HSMs have users and keys to lose.
     pub(super) fn is_lasting(&self) -> bool {
-        matches!(&self.source, Source::Configured(config) if config.testbed().is_lasting())
+        matches!(&self.source, Source::Configured(config) if config.runner().clusters.is_lasting())
     }
 
     /// Says so if a lasting cluster accepts directives. The user may have set the variable only for `hsmd fault`.
     pub(super) fn note_accepted_directives(&self) {
         if self.is_lasting() && self.kind() == ClusterKind::WithDirectives {
-            console::warn(
+            ui::warn(
                 PROGRAM,
                 &[
                     "note: CLOUDHSM_CLUSTER_DIR makes this lasting cluster accept sample values and directives",
@@ -164,14 +164,14 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        play: impl Fn(&Testbed) -> Result<Playback, Finding>,
+        play: impl Fn(&Runner) -> Result<Playback, Finding>,
     ) -> Result<Playback, Finding> {
         let run = |earlier: Option<Printed>| {
-            self.run(file, worker, |testbed| {
+            self.run(file, worker, |runner| {
                 if let Some(earlier) = earlier {
-                    testbed.origins.compare_with(earlier);
+                    runner.origins.compare_with(earlier);
                 }
-                Ok((play(testbed)?, testbed.origins.unconfirmed()))
+                Ok((play(runner)?, runner.origins.unconfirmed()))
             })
         };
 
@@ -189,7 +189,7 @@ impl Hsms {
                 break;
             }
             // If this play fails, keep the last result. At worst, it has wildcards that it does not need.
-            let (Ok(again), _) = console::capture_reports(|| run(Some(earlier))) else { break };
+            let (Ok(again), _) = ui::capture_reports(|| run(Some(earlier))) else { break };
             (played, unconfirmed) = again;
         }
         Ok(played)
@@ -201,30 +201,33 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        work: impl FnOnce(&Rc<Testbed>) -> Result<T, Finding>,
+        work: impl FnOnce(&Rc<Runner>) -> Result<T, Finding>,
     ) -> Result<T, Finding> {
         let directory = file.directory();
         let overlay =
             || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(Finding::unusable);
-        let work = |testbed| {
-            let testbed = Rc::new(self.prepared(testbed, file, worker));
-            let result = work(&testbed);
-            self.standing_faults().update_from(&testbed);
+        let work = |runner| {
+            let runner = Rc::new(self.prepared(runner, file, worker));
+            let result = work(&runner);
+            self.standing_faults().update_from(&runner.clusters);
             result
         };
         match &self.source {
             Source::Configured(config) => {
-                let testbed = config.testbed();
-                let protection =
-                    if testbed.is_temporary() { overlay() } else { Ok(testbed.protection.clone()) };
+                let runner = config.runner();
+                let protection = if runner.clusters.is_temporary() {
+                    overlay()
+                } else {
+                    Ok(runner.clusters.protection.clone())
+                };
                 protection
-                    .and_then(|protection| protection.also_reading_from(directory).apply(|| work(testbed)))
+                    .and_then(|protection| protection.also_reading_from(directory).apply(|| work(runner)))
             }
             Source::Development(plan, setup) => overlay().and_then(|protection| {
                 let plan = plan.clone().as_stated_in(&file.saved.text);
                 plan.nodes.ok_or(FindingKind::NoCluster)?;
                 let start = || {
-                    Testbed::start_with(plan, setup.as_ref(), &Preparation::default())
+                    Runner::start_with(plan, setup.as_ref(), &Preparation::default())
                         .map_err(Finding::unusable)
                 };
                 protection.also_reading_from(directory).apply(|| work(start()?))
@@ -232,9 +235,9 @@ impl Hsms {
         }
     }
 
-    /// Returns the testbed with the options of this run, the worker's interrupts, and the file's directory.
-    fn prepared(&self, mut testbed: Testbed, file: &TextFile, worker: &Worker) -> Testbed {
-        let environment = &mut testbed.environment;
+    /// Returns the runner with the options of this run, the worker's interrupts, and the file's directory.
+    fn prepared(&self, mut runner: Runner, file: &TextFile, worker: &Worker) -> Runner {
+        let environment = &mut runner.environment;
         environment.arguments = self.arguments;
         // `key_mgmt_util` can print the wording of two builds of AWS's tool, A and B. A transcript in the wording of A
         // is played with the default build, A, whatever `--kmu-build` or the environment says.
@@ -243,7 +246,7 @@ impl Hsms {
         }
         environment.interrupt = worker.interrupt.clone();
         environment.cancellation = worker.cancellation.clone();
-        environment.directory = console::ScriptDirectory::new(file.directory());
-        testbed
+        environment.directory = ui::ScriptDirectory::new(file.directory());
+        runner
     }
 }

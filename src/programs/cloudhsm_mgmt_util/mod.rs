@@ -1,6 +1,6 @@
 //! The program `cloudhsm_mgmt_util`, which is also called the management console.
 //!
-//! The program runs a session of the commands in `crate::cmu`. Its subcommands, such as `check` and `sign`, run instead
+//! The program runs a session of the commands in `crate::tools::cmu`. Its subcommands, such as `check` and `sign`, run instead
 //! of a session. In this file, a plain "console" is the session's input and output.
 
 mod arguments;
@@ -15,7 +15,6 @@ mod script_options;
 mod secrets;
 mod sign;
 mod syntax_check;
-mod text_file;
 mod translate;
 
 use std::process::ExitCode;
@@ -26,14 +25,14 @@ use client::interrupt::Interrupt;
 use config::ConfigFiles;
 
 use super::error::{ProgramError, exit};
-use super::handover::Handover;
-use super::sessions::Program;
-use crate::cmu::COMMANDS;
-use crate::command::CompletionData;
-use crate::console::{self, Output, Verbosity};
-use crate::generate::{Artifact, ManualSection, generate};
-use crate::shell::{Tool, code};
-use crate::testbed::ToolSession;
+use super::generate::{Artifact, ManualSection, generate};
+use crate::runner::handover::Handover;
+use crate::runner::sessions::Program;
+use crate::runner::{ToolSession, code};
+use crate::tools::Tool;
+use crate::tools::cmu::COMMANDS;
+use crate::tools::grammar::CompletionData;
+use crate::ui::{self, Output, Verbosity};
 
 /// The name in error messages.
 const PROGRAM: &str = "cloudhsm_mgmt_util";
@@ -42,7 +41,7 @@ const PROGRAM: &str = "cloudhsm_mgmt_util";
 pub fn main() -> ExitCode {
     files::accept_only_inherited_descriptors();
     let mut arguments = arguments::parse();
-    console::start_log();
+    ui::start_log();
 
     // `result` is either the exit code or an error. After an error, the program exits with `error_code`.
     let (result, error_code) = match (arguments.subcommand.take(), arguments.generate) {
@@ -62,7 +61,7 @@ pub fn main() -> ExitCode {
 fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     let completion = CompletionData::default();
-    let language = Tool::Console.language(&completion);
+    let language = Tool::Cmu.language(&completion);
     let handover = arguments.prompt.then(|| Handover::new(arguments.terminal)).transpose()?;
     let script = arguments.script(&language)?;
     let script_directory = script.directory();
@@ -75,26 +74,26 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let mut console = match (arguments.output, verbosity) {
         // Standard input may be a terminal, which needs another console than a script does.
         (Output::Text, Verbosity::Normal) if !arguments.has_script() => {
-            console::open(language, &interrupt, history.as_deref())
+            ui::open(language, &interrupt, history.as_deref())
         }
-        (output, verbosity) => console::open_script(script, output, verbosity, &interrupt),
+        (output, verbosity) => ui::open_script(script, output, verbosity, &interrupt),
     }?;
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
     }
-    console.expect_pastes(Tool::Console.is_pasted_command());
+    console.expect_pastes(Tool::Cmu.is_pasted_command());
 
     // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
     let files = ConfigFiles::load_for_session(&arguments.config, discovery_limits)?;
-    let testbed = match &files {
-        Some(files) => files.testbed(),
+    let runner = match &files {
+        Some(files) => files.runner(),
         // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.
         None => dev::start(arguments)?,
     };
 
     let program = Program {
-        tool: Tool::Console,
+        tool: Tool::Cmu,
         console,
         interrupt,
         driver: arguments.driver(),
@@ -107,8 +106,8 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         handover,
     };
 
-    Ok(program.run(testbed, |session| {
-        if let (ToolSession::Console(session), Some(files)) = (session, &files) {
+    Ok(program.run(runner, |session| {
+        if let (ToolSession::Cmu(session), Some(files)) = (session, &files) {
             files.warn(session);
             session.hint_at_limited_mode();
         }
@@ -126,11 +125,11 @@ pub fn command() -> clap::Command {
 /// Prints the completion script or the manual page that `--generate` asks for.
 fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
     let content = generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?;
-    Ok(console::write_stdout(&content)?)
+    Ok(ui::write_stdout(&content)?)
 }
 
 /// Prints a subcommand's output.
 fn print(text: &str) {
-    // If the write fails, `console::exit` reports that when the program ends.
-    let _ = console::write_stdout(text.as_bytes());
+    // If the write fails, `ui::exit` reports that when the program ends.
+    let _ = ui::write_stdout(text.as_bytes());
 }

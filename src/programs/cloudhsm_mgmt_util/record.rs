@@ -12,15 +12,15 @@ use files::{Protection, StdoutRule};
 use hsmd::faults::FaultSpec;
 
 use super::batch::{self, Ended, Pace, Worker};
-use super::check::{case, verdict};
 use super::hsms::{HsmArguments, Hsms};
-use super::text_file::TextFile;
-use crate::console;
 use crate::programs::error::ProgramError;
-use crate::sanitize::shown_path;
-use crate::shell::{Tool, code};
-use crate::testbed::{Directive, Testbed};
+use crate::runner::{Directive, Runner, code};
+use crate::tools::Tool;
+use crate::transcript::check::{case, verdict};
+use crate::transcript::text_file::TextFile;
 use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText, StopRule};
+use crate::ui;
+use crate::ui::sanitize::shown_path;
 
 /// Run a script of commands and print its session as a transcript, which check can replay
 ///
@@ -89,7 +89,7 @@ impl RecordArguments {
 
         let hsms = self.hsms.load()?;
         if let Some(note) = self.hsms.size_note(&hsms, &file) {
-            console::report(&note);
+            ui::report(&note);
         }
 
         let mut recorded = None;
@@ -102,7 +102,7 @@ impl RecordArguments {
         let signal =
             batch::run(1, 1, Pace::AtOnce, move |_, worker| self.record(&hsms, &file, worker), store_result);
         if let Some(signal) = signal? {
-            console::exit_by_signal(signal);
+            ui::exit_by_signal(signal);
         }
 
         let played =
@@ -114,10 +114,10 @@ impl RecordArguments {
         let others = played.findings.iter().cloned().map(without_advice_for_check);
         let findings: Vec<Finding> = failures.chain(verdict::unplayed(&played)).chain(others).collect();
         for line in case::lines(&name, &findings).lines() {
-            console::report(line);
+            ui::report(line);
         }
         if let Some(explanation) = &played.failed_start {
-            console::warn(super::PROGRAM, explanation);
+            ui::warn(super::PROGRAM, explanation);
         }
         Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
     }
@@ -175,7 +175,7 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
             .collect());
     }
     if transcript::has_secrets(&script.saved.text) {
-        console::report(&format!(
+        ui::report(&format!(
             "{}: the transcript contains its secrets; {instead} keeps them out",
             script.name
         ));
@@ -195,14 +195,14 @@ impl Recording<'_> {
         }
         transcript::refuse_standard_streams(script)?;
 
-        let record = |testbed: &Testbed| {
+        let record = |runner: &Runner| {
             for directive in self.directives {
-                testbed.run_directive(directive).map_err(|error| FindingKind::Directive {
+                runner.run_directive(directive).map_err(|error| FindingKind::Directive {
                     directive: directive.clone(),
                     reason: error.to_string(),
                 })?;
             }
-            transcript::record_sessions(script, testbed, stop_rule)
+            transcript::record_sessions(script, runner, stop_rule)
         };
         // What a command writes to `/dev/stdout` would be printed above the transcript, in clear even if it is a key.
         let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);
@@ -225,7 +225,7 @@ impl Recording<'_> {
         // Then put the remaining directives at the top.
         let setup = self.setup.and_then(|path| self.setup_directive(path));
         if self.setup.is_some() && setup.is_none() {
-            console::report(&format!(
+            ui::report(&format!(
                 "{}: the set-up is not a file, so `check` needs --setup, too",
                 self.script.name
             ));

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 
-use crate::console::{Source, is_remark};
 use crate::programs::error::ProgramError;
 use crate::programs::options::means_standard_input;
 use crate::programs::usage;
-use crate::shell::Tool;
+use crate::tools::Tool;
+use crate::ui::{Source, is_remark};
 
 /// The options in the order of the command line, which clap's derived parser would lose.
 pub(super) struct ScriptOptions(Vec<Part>);
@@ -55,7 +55,7 @@ impl ScriptOptions {
                     sources.push(Source::standard_input());
                 }
                 Part::File(path) => {
-                    let name = usage::shown(Tool::Console, &[], &path.to_string_lossy());
+                    let name = usage::shown(Tool::Cmu, &[], &path.to_string_lossy());
                     sources.push(Source::file(path).map_err(|cause| ProgramError::Script { name, cause })?);
                 }
             }

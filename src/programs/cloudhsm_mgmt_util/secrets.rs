@@ -1,8 +1,8 @@
 //! Finds the passwords in the console's command-line arguments, which the process list must not show.
 
-use crate::cmu::is_answer;
-use crate::console::{is_remark, redact_complete_line};
-use crate::shell::{Tool, redact_for_any_tool};
+use crate::tools::cmu::is_answer;
+use crate::tools::{Tool, redact_for_any_tool};
+use crate::ui::{is_remark, redact_complete_line};
 
 /// Returns the part of the argument `word` that must be masked, which is everything from its first password on.
 /// `before` has the earlier arguments.

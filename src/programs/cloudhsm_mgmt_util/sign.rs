@@ -5,13 +5,13 @@ use clap::error::ErrorKind;
 use client::interrupt::Interrupt;
 use protocol::Secret;
 
-use crate::command::CompletionData;
-use crate::console::{self, Input};
 use crate::programs::error::ProgramError;
-use crate::sanitize::printed;
-use crate::shell::Tool;
 use crate::signing::private_key::{PrivateKey, PrivateKeyPem};
 use crate::signing::request::SignOptions;
+use crate::tools::Tool;
+use crate::tools::grammar::CompletionData;
+use crate::ui::sanitize::printed;
+use crate::ui::{self, Input};
 
 /// Sign a registration token, a quorum token or authentication data of any of the tools, without a connection
 ///
@@ -69,7 +69,7 @@ fn load_private_key(path: &str) -> Result<PrivateKey, ProgramError> {
 
 fn prompt_for_passphrase(path: &str) -> Result<Secret, ProgramError> {
     let interrupt = Interrupt::default();
-    let mut console = console::open(Tool::Console.language(&CompletionData::default()), &interrupt, None)?;
+    let mut console = ui::open(Tool::Cmu.language(&CompletionData::default()), &interrupt, None)?;
     match console.secret(&format!("Enter pass phrase for {path}:")) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted | Input::Ended => Err(ProgramError::NoPassphrase { path: path.to_owned() }),

@@ -11,16 +11,15 @@ use protocol::user::{UserId, UserType};
 use tokio::runtime::Builder;
 use wire::Limits;
 
-use super::text_file::TextFile;
-use crate::console;
-use crate::plural::counted;
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
-use crate::shell::code;
-use crate::testbed::Setup;
+use crate::runner::{Setup, code};
 use crate::transcript::diff;
+use crate::transcript::text_file::TextFile;
 use crate::translate::proof::{Report, check};
 use crate::translate::{Options, Translation};
+use crate::ui;
+use crate::ui::plural::counted;
 
 /// Translate scripts for cloudhsm_mgmt_util and key_mgmt_util into a shell script for cloudhsm-cli
 ///
@@ -87,9 +86,9 @@ impl TranslateArguments {
             .for_each(|(script, number, reason)| report_line(&scripts, *script, *number, reason));
         let code = if unresolved.is_empty() { 0 } else { code::PARTIAL };
         if self.check {
-            return Ok(conclude(&check(&translation, &options)?, &scripts, code));
+            return Ok(end_command(&check(&translation, &options)?, &scripts, code));
         }
-        console::write_stdout(translation.shell_script().as_bytes())?;
+        ui::write_stdout(translation.shell_script().as_bytes())?;
         Ok(code)
     }
 }
@@ -97,7 +96,7 @@ impl TranslateArguments {
 /// Reports a problem in line `number` of the script at `index`.
 fn report_line(scripts: &[TextFile], index: usize, number: usize, reason: &str) {
     if let Some(script) = scripts.get(index) {
-        console::report(&format!("{}:{number}: {reason}", script.name));
+        ui::report(&format!("{}:{number}: {reason}", script.name));
     }
 }
 
@@ -125,7 +124,7 @@ fn users(path: &Path) -> Result<BTreeMap<UserId, (UserType, String)>, ProgramErr
 
 /// Prints the result of `--check`, and returns the exit code. `translation_code` is the exit code of the translation
 /// alone.
-fn conclude(report: &Report, scripts: &[TextFile], translation_code: u8) -> u8 {
+fn end_command(report: &Report, scripts: &[TextFile], translation_code: u8) -> u8 {
     report
         .differences
         .iter()
@@ -141,7 +140,7 @@ fn conclude(report: &Report, scripts: &[TextFile], translation_code: u8) -> u8 {
 
     let counts =
         |(ran, succeeded): (usize, usize)| format!("{} ran, {succeeded} succeeded", counted(ran, "command"));
-    console::report(&format!("Old script: {}. New script: {}.", counts(report.old), counts(report.new)));
+    ui::report(&format!("Old script: {}. New script: {}.", counts(report.old), counts(report.new)));
 
     let (code, verdict) = if old_cluster != new_cluster || !report.differences.is_empty() {
         (code::FAILED, "The translation does not do the same as the old script.")
@@ -157,6 +156,6 @@ fn conclude(report: &Report, scripts: &[TextFile], translation_code: u8) -> u8 {
     } else {
         (0, "The users, their passwords and their keys are the same on both clusters.")
     };
-    console::report(verdict);
+    ui::report(verdict);
     code
 }

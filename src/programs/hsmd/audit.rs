@@ -13,7 +13,7 @@ use hsmd::storage::directory::is_cluster_directory;
 use super::error::HsmdError;
 use super::members::for_each_member;
 use super::{ignore_signals, print};
-use crate::console::write_stdout;
+use crate::ui::write_stdout;
 
 #[derive(Subcommand)]
 pub(super) enum Command {

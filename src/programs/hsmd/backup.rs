@@ -12,7 +12,7 @@ use super::members::for_each_member;
 use super::output::report;
 use super::print;
 use super::taken_address::warn_if_stopped_but_taken;
-use crate::plural::counted;
+use crate::ui::plural::counted;
 
 /// The backup of one member of a cluster, in memory.
 struct Candidate {

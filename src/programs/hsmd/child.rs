@@ -12,7 +12,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 
-use crate::console::{KEYBOARD_SIGNALS, Sender, not_ignored};
+use crate::ui::{KEYBOARD_SIGNALS, Sender, not_ignored};
 
 /// Catches the signals that would kill this process before it has deleted its cluster.
 pub(super) struct Supervisor(SignalsInfo<WithRawSiginfo>);

@@ -22,7 +22,7 @@ use super::path_argument::{BundleDirectory, ExistingCluster, NewDirectory, PathA
 use super::rescue::may_need_rescue;
 use super::taken_address::{has_taken_address, retry_when_free, wait_for_addresses_of};
 use super::{backup, ignore_signals, print, warn_of};
-use crate::dev::{TypeArguments, temporary_sockets};
+use crate::hsms::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
 
 #[derive(Subcommand)]

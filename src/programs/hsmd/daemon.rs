@@ -182,7 +182,7 @@ fn inject_all(running: &[RunningHsm], faults: &[FaultSpec]) -> Result<(), Daemon
 /// Returns the error for an HSM that has not started. The common reasons why it cannot listen have their own errors.
 fn start_error(directory: &Path, error: RunError) -> DaemonError {
     match error {
-        RunError::Folder(error) => error.into(),
+        RunError::Directory(error) => error.into(),
         RunError::Listen(address, error) if error.kind() == io::ErrorKind::AddrInUse => {
             DaemonError::AddressInUse(directory.to_owned(), address)
         }

@@ -4,14 +4,13 @@
 //! The child's standard output is a pipe to `hsmd start`. While the child starts, it writes its warnings there, and then
 //! either its error or the line [`READY`]. The child's standard error is the HSM's log.
 
-use std::env;
-use std::fs;
 use std::io::{self, Read, Write};
 use std::os::fd::RawFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
+use std::{env, fs};
 
 use clap::{Arg, ArgAction, ArgMatches};
 use files::os_error_text;
@@ -20,7 +19,7 @@ use rustix::stdio::{dup2_stderr, dup2_stdout};
 use signal_hook::consts::SIGXFSZ;
 
 use super::LOG_TARGET;
-use crate::console::Stream;
+use crate::ui::Stream;
 
 const OPTION: &str = "child-of-start";
 const READY: &str = "ready\n";

@@ -28,8 +28,9 @@ use super::daemon::DaemonError;
 use super::running::ControlError;
 use super::script::ScriptDefect;
 use super::taken_address::LIST_DAEMONS;
-use crate::dev::ClusterModeError;
-use crate::testbed::{FAULTS, TestbedError};
+use crate::hsms::ClustersError;
+use crate::hsms::dev::ClusterModeError;
+use crate::runner::{FAULTS, RunnerError};
 use hsmd::provisioning::RESCUE_FIRST;
 
 #[derive(Debug, thiserror::Error)]
@@ -150,7 +151,9 @@ pub(super) enum HsmdError {
     #[error(transparent)]
     Service(#[from] ServiceError),
     #[error(transparent)]
-    Testbed(#[from] TestbedError),
+    Runner(#[from] RunnerError),
+    #[error(transparent)]
+    Clusters(#[from] ClustersError),
     #[error(transparent)]
     Unlock(#[from] UnlockError),
     #[error(transparent)]

@@ -12,10 +12,11 @@ use rustix::io::Errno;
 
 use super::error::HsmdError;
 use super::output::report;
-use crate::common::ACTIVATED_BY_SETUP;
-use crate::dev::TypeArguments;
 use crate::executable;
-use crate::testbed::{ClusterPlan, Preparation, Setup, Storage, Testbed};
+use crate::hsms::dev::TypeArguments;
+use crate::hsms::{ClusterPlan, Storage};
+use crate::runner::{Preparation, Runner, Setup};
+use crate::tools::advice::ACTIVATED_BY_SETUP;
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
@@ -80,14 +81,14 @@ pub(super) fn exec(
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let testbed = Testbed::start_at(net, plan, setup.as_ref(), &preparation)?;
-    warn_if_exposed(&testbed);
+    let runner = Runner::start_at(net, plan, setup.as_ref(), &preparation)?;
+    warn_if_exposed(&runner);
 
     let mut child = Command::new(program);
     // The last variable is `CLOUDHSM_CLUSTER_DIR`.
-    let environment @ [.., (_, cluster_directory)] = &testbed.environment()?;
+    let environment @ [.., (_, cluster_directory)] = &runner.clusters.environment()?;
     let client_report = ClientReport::create(cluster_directory)?;
-    if setup.is_some() && testbed.is_activated() {
+    if setup.is_some() && runner.is_activated() {
         fs::write(cluster_directory.join(ACTIVATED_BY_SETUP), "")?;
     }
     child.args(arguments).envs(environment.clone());
@@ -95,7 +96,7 @@ pub(super) fn exec(
         Some(_) => child.env("CLOUDHSM_ROLE", "crypto-user"),
         None => child.env_remove("CLOUDHSM_ROLE"),
     };
-    match testbed.pin() {
+    match runner.pin() {
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
         None => child.env_remove("CLOUDHSM_PIN"),
     };
@@ -110,11 +111,11 @@ pub(super) fn exec(
 
     // Warn about each key handle or user ID that a `#! next` directive has chosen, but that no new key or user has
     // taken.
-    for choice in testbed.untaken() {
+    for choice in runner.clusters.untaken() {
         report(&format!("hsmd: warning: never taken: {choice}"));
     }
     // `process::exit` runs no destructors, so the cluster must be stopped and deleted first.
-    drop(testbed);
+    drop(runner);
     // With `--hsm-type`, the cluster has itself rejected what AWS would reject, so no report is needed.
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);
@@ -164,8 +165,8 @@ fn through_shell(script: &Path, original: &Command) -> Command {
 }
 
 /// Warns of HSMs that listen outside the loopback.
-fn warn_if_exposed(testbed: &Testbed) {
-    let mut hosts: Vec<_> = testbed.members().into_iter().map(|member| member.hostname).collect();
+fn warn_if_exposed(runner: &Runner) {
+    let mut hosts: Vec<_> = runner.clusters.members().into_iter().map(|member| member.hostname).collect();
     hosts.retain(|host| !host.parse().is_ok_and(|address: Ipv4Addr| address.is_loopback()));
     if !hosts.is_empty() {
         report(&format!(

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec};
 
-pub(super) use crate::testbed::FAULTS;
+pub(super) use crate::runner::FAULTS;
 
 use super::error::HsmdError;
-use crate::console;
-use crate::dev::{injectors_in, temporary_sockets};
+use crate::hsms::dev::{injectors_in, temporary_sockets};
+use crate::ui;
 
 #[derive(clap::Args)]
 #[command(override_usage = "hsmd fault [OPTIONS] [DIR] <FAULT>...")]
@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &FaultArguments) -> Result<(), HsmdError> {
     if !arguments.fired {
         faults::inject_and_report_loss(&servers, &fault, None, |loss| {
             if temporary_sockets(&dir).is_none() {
-                console::report(&format!("hsmd: warning: {loss}"));
+                ui::report(&format!("hsmd: warning: {loss}"));
             }
         })?;
         return Ok(());
@@ -63,7 +63,7 @@ impl FaultArguments {
         {
             if self.dir.is_some() {
                 let reason = format!("the directory '{first}' cannot be used with '--dir <DIR>'\n");
-                console::exit_with_usage("hsmd", &clap::Error::raw(ErrorKind::ArgumentConflict, reason));
+                ui::exit_with_usage("hsmd", &clap::Error::raw(ErrorKind::ArgumentConflict, reason));
             }
             return Ok((Some(first.into()), fault));
         }

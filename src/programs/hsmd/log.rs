@@ -15,7 +15,7 @@ use tracing_subscriber::{Layer, fmt, registry};
 use super::LOG_TARGET;
 use super::error::HsmdError;
 use super::output::sanitized;
-use crate::console::{self, Stream};
+use crate::ui::{self, Stream};
 
 #[derive(Clone, Copy, ValueEnum)]
 pub(super) enum LogFormat {
@@ -38,7 +38,7 @@ impl LogFormat {
 /// Starts the log on standard error. If that is closed, the HSMs keep running without a log. Warnings and errors are
 /// also written to `copy`, whatever `RUST_LOG` filters out.
 pub(super) fn start(format: LogFormat, level: LevelFilter, copy: Option<Stream>) {
-    let log = layer(format, Stream::Error).with_filter(console::log_filter(level));
+    let log = layer(format, Stream::Error).with_filter(ui::log_filter(level));
     let copy = copy.map(|stream| layer(format, stream).with_filter(LevelFilter::WARN));
     registry().with(log).with(copy).init();
     if matches!(format, LogFormat::Json) {
@@ -62,7 +62,7 @@ pub(super) fn report(error: &HsmdError, format: LogFormat, mut stream: Stream) {
 pub(super) fn warn(warning: &str, format: LogFormat) {
     match format {
         LogFormat::Text => {
-            console::report(&console::make_safe_for_expect(&format!("hsmd: warning: {warning}")));
+            ui::report(&ui::make_safe_for_expect(&format!("hsmd: warning: {warning}")));
         }
         LogFormat::Json => {
             with_unfiltered_json(Stream::Error, || tracing::warn!(target: LOG_TARGET, "{warning}"));

@@ -56,9 +56,9 @@ use tracing_subscriber::filter::LevelFilter;
 use self::error::HsmdError;
 use self::log::{LogFormat, report};
 use self::path_argument::{NewFile, PathArgument};
+use super::generate::{Artifact, ManualSection, generate};
 use super::usage::{remove_value_tip, replace_tip};
-use crate::console::{self, Stream};
-use crate::generate::{Artifact, ManualSection, generate};
+use crate::ui::{self, Stream};
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -297,14 +297,14 @@ fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {
     if let Some(explanation) = explanation
         && usage.use_stderr()
     {
-        console::report(explanation);
+        ui::report(explanation);
     }
-    console::exit_with_usage("hsmd", usage)
+    ui::exit_with_usage("hsmd", usage)
 }
 
 fn print_generated(artifact: Artifact) -> Result<(), HsmdError> {
     let content = generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?;
-    Ok(console::write_stdout(&content)?)
+    Ok(ui::write_stdout(&content)?)
 }
 
 /// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with
@@ -351,7 +351,7 @@ fn unlock(dir: &Path, user_type: &str, name: String) -> Result<(), HsmdError> {
     let unlock_on = |hsm: &Path, place: &str| {
         unlock::unlock(hsm, &user)?;
         note.call_once(|| {
-            console::report("The password is unchanged: unlocking only resets the count of failed logins.");
+            ui::report("The password is unchanged: unlocking only resets the count of failed logins.");
         });
         print(&format!("Unlocked {} {}{place}\n", user.user_type, user.name))
     };
@@ -407,5 +407,5 @@ fn warn_of(warning: Option<impl Display>) {
 }
 
 fn print(text: &str) -> Result<(), HsmdError> {
-    Ok(console::write_stdout(output::sanitized(text).as_bytes())?)
+    Ok(ui::write_stdout(output::sanitized(text).as_bytes())?)
 }

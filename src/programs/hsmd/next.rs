@@ -11,10 +11,10 @@ use protocol::device::Member;
 
 use super::error::HsmdError;
 use super::print;
-use crate::common::start_command;
-use crate::dev::temporary_sockets;
+use crate::hsms::dev::temporary_sockets;
 use crate::programs::cloudhsm_mgmt_util;
-use crate::sanitize::shell_argument;
+use crate::tools::advice::start_command;
+use crate::ui::sanitize::shell_argument;
 
 /// The users that new HSMs start with.
 #[derive(Clone, Copy, PartialEq, Eq)]

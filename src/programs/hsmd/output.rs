@@ -2,12 +2,12 @@
 
 use std::env;
 
-use crate::console;
-use crate::sanitize::{is_unsafe, printed, shown};
+use crate::ui;
+use crate::ui::sanitize::{is_unsafe, printed, shown};
 
 /// Prints a line to standard error.
 pub(super) fn report(line: &str) {
-    console::report(&sanitized(line));
+    ui::report(&sanitized(line));
 }
 
 /// Replaces the unsafe characters of a message with `?`.

@@ -10,8 +10,8 @@ use std::path::Path;
 use client::REPORT_FILE;
 use hsmd::engine::Violations;
 
-use crate::console::report;
-use crate::plural::counted;
+use crate::ui::plural::counted;
+use crate::ui::report;
 
 /// The rules that a report covers.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

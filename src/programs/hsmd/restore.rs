@@ -11,12 +11,11 @@ use hsmd::provisioning::restore::{RestoreError, RestoreOptions, restore};
 use hsmd::storage::directory::{CONFIG, present_hsm_directories};
 
 use super::error::HsmdError;
-use super::next;
 use super::path_argument::check_new_path;
 use super::rescue::may_need_rescue;
 use super::taken_address::retry_when_free;
-use super::{backup, ignore_signals, warn_of};
-use crate::common::stop_command;
+use super::{backup, ignore_signals, next, warn_of};
+use crate::tools::advice::stop_command;
 use hsmd::provisioning::RESCUE_FIRST;
 
 #[derive(clap::Args)]

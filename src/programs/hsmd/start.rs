@@ -16,8 +16,8 @@ use super::log::{LogFormat, report, warn};
 use super::print;
 use super::running::{ControlError, find_daemon, in_parallel, take_turn_to_start};
 use super::taken_address::{is_address_taken, wait_for_addresses_of};
-use crate::common::belongs_to_unit;
-use crate::console::Stream;
+use crate::tools::advice::belongs_to_unit;
+use crate::ui::Stream;
 
 pub(super) const DETAILS: &str = "\
 Each HSM gets a process of its own, and appends its log to hsmd.log in its directory.

@@ -10,7 +10,7 @@ use protocol::device::Member;
 
 use super::error::HsmdError;
 use super::print;
-use crate::dev::temporary_sockets;
+use crate::hsms::dev::temporary_sockets;
 
 pub(super) const LIMITS: &str = "\
 The exit code is 0 if all HSMs run, and otherwise 1.

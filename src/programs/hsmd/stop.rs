@@ -14,7 +14,7 @@ use super::error::HsmdError;
 use super::print;
 use super::running::{ControlError, find_daemon, in_parallel, wait_until_stopped};
 use super::taken_address::warn_if_stopped_but_taken;
-use crate::common::{belongs_to_unit, start_command, stop_command};
+use crate::tools::advice::{belongs_to_unit, start_command, stop_command};
 
 pub(super) const DETAILS: &str = "\
 The HSMs finish the requests that they have received.

@@ -10,13 +10,13 @@ use wire::pem_file::PemError;
 
 use super::{DEFAULT_CONFIG, PROGRAM, SCRIPTFILE, SINGLECMD};
 use crate::configure::{describe_config_error, exec_advice};
-use crate::kmu::SingleError;
 use crate::programs::error::ProgramError;
 use crate::programs::usage::DROP_CONFIG_OPTION;
-use crate::sanitize::shown;
-use crate::shell::{Prompt, for_command_line};
-use crate::testbed::TestbedError;
-use crate::testbed::startup_failure::of_discovery;
+use crate::runner::RunnerError;
+use crate::runner::startup_failure::of_discovery;
+use crate::tools::advice::misplaced::{Prompt, for_command_line};
+use crate::tools::kmu::SingleError;
+use crate::ui::sanitize::shown;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum KeyToolError {
@@ -40,7 +40,7 @@ pub(super) enum KeyToolError {
     #[error(transparent)]
     ClientCertificate(#[from] PemError),
     #[error(transparent)]
-    Testbed(#[from] TestbedError),
+    Runner(#[from] RunnerError),
     #[error(transparent)]
     Program(#[from] ProgramError),
     #[error(transparent)]

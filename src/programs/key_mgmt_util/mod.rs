@@ -1,5 +1,5 @@
 //! The program `key_mgmt_util`: its command line, its choice of HSMs, and its exit code. The tool's commands are in
-//! [`crate::kmu`].
+//! [`crate::tools::kmu`].
 //!
 //! "The console" has two meanings here. The console's configuration is that of `cloudhsm_mgmt_util`, whereas a
 //! `console` value is the input and output of a session.
@@ -18,23 +18,24 @@ use files::config::{Config, KeyConfig};
 use tokio::runtime::Builder;
 
 use self::error::KeyToolError;
+use super::arguments::arguments;
 use super::error::exit;
 use super::exec_config::ExecConfig;
-use super::options::{DevArguments, TerminalArguments, build_from_env, means_standard_input, with_bare_dev};
-use super::session_setup::NOT_STARTED;
-use super::sessions::Program;
+use super::generate::{Artifact, ManualSection, generate};
+use super::options::{DevArguments, build_from_env, means_standard_input, with_bare_dev};
 use super::{config_argument, usage};
-use crate::arguments::arguments;
-use crate::command::CompletionData;
 use crate::configure::{advice, other_cluster_warning};
-use crate::console::{self, Lines, Output, ScriptDirectory, Verbosity};
-use crate::generate::{Artifact, ManualSection, generate};
-use crate::kmu::{COMMANDS, Session, SingleCommand, list_commands};
-use crate::outcome::Outcome;
-use crate::plural::counted;
-use crate::sanitize::shell_argument;
-use crate::shell::Tool;
-use crate::testbed::{Driver, ExpectedCluster, SessionArguments, Testbed, ToolSession};
+use crate::hsms::ExpectedCluster;
+use crate::runner::session_setup::NOT_STARTED;
+use crate::runner::sessions::Program;
+use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession};
+use crate::tools::Tool;
+use crate::tools::grammar::CompletionData;
+use crate::tools::kmu::{COMMANDS, Session, SingleCommand, list_commands};
+use crate::tools::outcome::Outcome;
+use crate::ui::plural::counted;
+use crate::ui::sanitize::shell_argument;
+use crate::ui::{self, Lines, Output, ScriptDirectory, Verbosity};
 
 /// Creates and manages the keys of a CloudHSM cluster
 ///
@@ -110,7 +111,7 @@ impl Arguments {
     }
 
     fn parse_line(line: &[OsString]) -> Self {
-        usage::parse(Tool::Keys, line).unwrap_or_else(|usage| console::exit_with_usage(PROGRAM, &usage))
+        usage::parse(Tool::Kmu, line).unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &usage))
     }
 }
 
@@ -125,7 +126,7 @@ fn is_config(word: &str) -> bool {
 /// The command's name may be misspelt, so only the flag shows where a password is. The flag may be mistyped too: the
 /// password is also found in `-P secret`, `--password=secret` and `-psecret`.
 fn password_in(before: &[String], word: &str) -> Option<String> {
-    let is_flag = |text: &str| console::is_password_flag(&text.to_lowercase());
+    let is_flag = |text: &str| ui::is_password_flag(&text.to_lowercase());
     if before.last().is_some_and(|previous| is_flag(previous)) {
         return Some(word.to_owned());
     }
@@ -184,7 +185,7 @@ const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 pub fn main() -> ExitCode {
     files::accept_only_inherited_descriptors();
     let arguments = Arguments::read();
-    console::start_log();
+    ui::start_log();
     if let Some(artifact) = arguments.generate {
         return exit(PROGRAM, print_artifact(artifact).map(|()| 0), FAILED);
     }
@@ -195,7 +196,7 @@ pub fn main() -> ExitCode {
 }
 
 fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    console::write_stdout(&generate(
+    ui::write_stdout(&generate(
         Arguments::command(),
         artifact,
         ManualSection::Commands,
@@ -216,26 +217,26 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     // Connecting takes time, and anything that is typed before the console is open is echoed twice. So the console is
     // opened first.
     let history = arguments.terminal.history(PROGRAM);
-    let language = Tool::Keys.language(&CompletionData::default());
+    let language = Tool::Kmu.language(&CompletionData::default());
     let console = if matches!(source, Source::Single(_)) {
-        console::open_for_command(language, &interrupt)
+        ui::open_for_command(language, &interrupt)
     } else {
-        console::open_for(source.lines()?, Output::Text, language, &interrupt, history.as_deref())
+        ui::open_for(source.lines()?, Output::Text, language, &interrupt, history.as_deref())
     };
     let mut console = console?;
     if let Some(mode) = arguments.terminal.terminal {
         console.set_mode(mode);
     }
-    let is_at_terminal = matches!(source, Source::Stdin) && console::is_at_terminal();
+    let is_at_terminal = matches!(source, Source::Stdin) && ui::is_at_terminal();
     if is_at_terminal {
-        console.expect_pastes(Tool::Keys.is_pasted_command());
+        console.expect_pastes(Tool::Kmu.is_pasted_command());
     }
 
-    let Target { testbed, minimum_nodes, console_config } = open_target(arguments, config)?;
+    let Target { runner, minimum_nodes, console_config } = open_target(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
 
     let program = Program {
-        tool: Tool::Keys,
+        tool: Tool::Kmu,
         console,
         interrupt,
         driver: if is_at_terminal { Driver::Person } else { Driver::Script },
@@ -243,14 +244,14 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         arguments: session,
         config: config.map(|named| console_config.as_ref().map_or(named, |(used, _)| used)),
         script_directory: source.directory(),
-        carry_over: console::CarryOver::default(),
+        carry_over: ui::CarryOver::default(),
         completion: CompletionData::default(),
         handover: None,
     };
 
     // This runs when a session has started. If it returns an exit code, the session reads no commands.
     let begin = |session: &mut ToolSession<'_>| {
-        let ToolSession::Keys(session) = session else { return None };
+        let ToolSession::Kmu(session) = session else { return None };
         if let Some((path, config)) = &console_config {
             warn_of_unlisted_hsms(session, config, path);
         }
@@ -261,7 +262,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         }
         None
     };
-    Ok(program.run(testbed, begin))
+    Ok(program.run(runner, begin))
 }
 
 /// The source of the commands.
@@ -286,7 +287,7 @@ impl Source {
             Self::Stdin | Self::Single(_) => Ok(Lines::Stdin),
             Self::File(path) if means_standard_input(PROGRAM, path) => Ok(Lines::Stdin),
             Self::File(path) => {
-                let name = usage::shown(Tool::Keys, &[], &path.to_string_lossy());
+                let name = usage::shown(Tool::Kmu, &[], &path.to_string_lossy());
                 Lines::of_file(path).map_err(|cause| KeyToolError::Script { name, cause })
             }
         }
@@ -303,7 +304,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
 
     let unknown_argument_at = |index: usize| {
         let (before, rest) = words.split_at(index);
-        let masked = usage::shown(Tool::Keys, before, rest.first().map_or("", String::as_str));
+        let masked = usage::shown(Tool::Kmu, before, rest.first().map_or("", String::as_str));
         KeyToolError::UnknownArguments { masked, rest: rest.to_vec() }
     };
 
@@ -317,7 +318,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
     }
     // The error about a missing file would quote the file's name. If that name may contain a password, it is reported
     // as an unknown argument instead, with the password masked.
-    if missing_config.is_some_and(|name| usage::shown(Tool::Keys, &[], name) != name) {
+    if missing_config.is_some_and(|name| usage::shown(Tool::Kmu, &[], name) != name) {
         return Err(unknown_argument_at(0));
     }
 
@@ -334,7 +335,7 @@ fn read_words(arguments: &Arguments) -> Result<(Option<&Path>, Source), KeyToolE
 
 /// The HSMs, and how many of them have to hold a new token key.
 struct Target {
-    testbed: Testbed,
+    runner: Runner,
     minimum_nodes: usize,
     /// The console's configuration, with its path, if the HSMs come from that file's list. A client's configuration
     /// names only one HSM, which is asked for the others.
@@ -343,9 +344,9 @@ struct Target {
 
 /// Starts or joins the development cluster of `--dev` or `--dev-dir`, or else finds the HSMs of the configuration.
 fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolError> {
-    if let Some(testbed) = arguments.dev.start()? {
-        announce_dev_cluster(&testbed, arguments.dev.dev_dir.as_deref());
-        return Ok(Target { testbed, minimum_nodes: 1, console_config: None });
+    if let Some(runner) = arguments.dev.start()? {
+        announce_dev_cluster(&runner, arguments.dev.dev_dir.as_deref());
+        return Ok(Target { runner, minimum_nodes: 1, console_config: None });
     }
 
     let (path, config) = load_config(config)?;
@@ -363,10 +364,10 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
         KeyConfig::Client(_) => None,
         KeyConfig::Console(config) => Some((path.clone(), config)),
     };
-    let mut testbed = Testbed::configured(&path, dials);
-    testbed.environment.expected_clusters.extend(ExpectedCluster::of(&path));
-    testbed.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
-    Ok(Target { testbed, minimum_nodes, console_config })
+    let mut runner = Runner::configured(&path, dials);
+    runner.environment.expected_clusters.extend(ExpectedCluster::of(&path));
+    runner.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
+    Ok(Target { runner, minimum_nodes, console_config })
 }
 
 /// Loads the named file or the default one, unless the test cluster of `hsmd exec` takes its place. Returns the path of
@@ -380,24 +381,24 @@ fn load_config(named: Option<&Path>) -> Result<(PathBuf, KeyConfig), KeyToolErro
     let config =
         KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
     tracing::debug!(?path, "configuration");
-    console::warn(PROGRAM, config.warnings());
+    ui::warn(PROGRAM, config.warnings());
     if named.is_none() {
-        console::warn(PROGRAM, other_cluster_warning(&config).as_slice());
+        ui::warn(PROGRAM, other_cluster_warning(&config).as_slice());
     }
     Ok((path.to_owned(), config))
 }
 
 /// If this program has started the development cluster itself, reports the cluster's size and how it gets its users.
-fn announce_dev_cluster(testbed: &Testbed, directory: Option<&Path>) {
-    if let Some(dev) = testbed.dev().filter(|dev| !dev.is_joined()) {
+fn announce_dev_cluster(runner: &Runner, directory: Option<&Path>) {
+    if let Some(dev) = runner.clusters.dev().filter(|dev| !dev.is_joined()) {
         let users = match directory {
-            _ if testbed.pin().is_some() => "the set-up has created its users".to_owned(),
+            _ if runner.pin().is_some() => "the set-up has created its users".to_owned(),
             Some(directory) => {
                 format!("cloudhsm_mgmt_util --dev --dev-dir {} creates its users", shell_argument(directory))
             }
             None => "it has no CU; --setup FILE creates users, or keep it with --dev-dir".to_owned(),
         };
-        console::report(&format!(
+        ui::report(&format!(
             "Development cluster: {} in this program; {users}.",
             counted(dev.dials.len(), "HSM")
         ));
@@ -407,13 +408,13 @@ fn announce_dev_cluster(testbed: &Testbed, directory: Option<&Path>) {
 /// Warns if the cluster has HSMs that the configuration does not list, because new keys would not reach those HSMs.
 fn warn_of_unlisted_hsms(session: &mut Session<'_>, config: &Config, path: &Path) {
     for unlisted in session.wait(async |cluster, _| all_unlisted(cluster, config).await) {
-        console::warn(PROGRAM, &[advice(path, &unlisted)]);
+        ui::warn(PROGRAM, &[advice(path, &unlisted)]);
     }
 }
 
 /// Runs the command of `singlecmd`, disconnects, and returns the exit code.
 fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
-    session.console.commence();
+    session.console.begin_command();
     let outcome = single.run(session);
     session.disconnect();
     match outcome {

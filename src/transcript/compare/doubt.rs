@@ -11,13 +11,13 @@ use protocol::key::KeyHandle;
 use super::pattern::{Bindings, names};
 use super::tolerance::advice;
 use super::whole::{Change, removed_lines};
-use crate::hex;
-use crate::testbed::is_encoded;
+use crate::runner::is_encoded;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::form::Guess;
 use crate::transcript::journal::{Command, Output};
 use crate::transcript::line::{LineKind, lacks_prompt};
 use crate::transcript::markdown::begins_command;
+use crate::ui::hex;
 
 /// How many added lines [`changed_name`] searches for the new form of a removed line.
 const MAX_CANDIDATES: usize = 50;

@@ -16,7 +16,7 @@ use super::reason::{reason, remedy, shell_explanation, shows_cause};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
-use crate::outcome::Outcome;
+use crate::tools::outcome::Outcome;
 use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};

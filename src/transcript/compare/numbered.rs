@@ -6,7 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::testbed::is_encoded;
+use crate::runner::is_encoded;
 
 /// What the values of a kind look like.
 #[derive(Clone, Copy)]

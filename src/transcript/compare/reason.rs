@@ -2,8 +2,9 @@
 //! logs in or creates a key.
 
 use super::failure_words::shows_failure;
-use crate::outcome::ErrorKind;
-use crate::shell::{Tool, program_named};
+use crate::tools::Tool;
+use crate::tools::advice::misplaced::program_named;
+use crate::tools::outcome::ErrorKind;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Command, Log};
@@ -42,7 +43,7 @@ pub(super) fn reason(command: &Command, printed: &str, form: Form) -> String {
     }
 
     // The console could not parse the line, but `cloudhsm-cli` can. Their prompts differ only by a blank.
-    if matches!(command.typed, Some((Tool::Console, _)))
+    if matches!(command.typed, Some((Tool::Cmu, _)))
         && error.kind != ErrorKind::Execution
         && Tool::Cli.accepts(command.line())
     {
@@ -74,8 +75,8 @@ pub(super) fn remedy(command: &Command, printed: &str) -> Option<FindingKind> {
     }
     let (tool, _) = command.typed.as_ref()?;
     let login = match tool {
-        Tool::Console => "loginHSM TYPE NAME PASSWORD",
-        Tool::Keys => "loginHSM -u CU -s NAME -p PASSWORD",
+        Tool::Cmu => "loginHSM TYPE NAME PASSWORD",
+        Tool::Kmu => "loginHSM -u CU -s NAME -p PASSWORD",
         Tool::Cli => "login --username NAME --role ROLE --password PASSWORD",
     };
     let lacks_login = printed.contains("No user is logged in") || printed.contains("Nobody is logged in");
@@ -108,6 +109,6 @@ pub(crate) fn activation_explanation(log: &Log, form: Form) -> Option<Finding> {
 fn is_activation(command: &Command) -> bool {
     match command.typed {
         Some((Tool::Cli, _)) => command.line().split_whitespace().any(|word| word == "activate"),
-        Some((Tool::Console | Tool::Keys, _)) | None => command.name() == Some("changePswd"),
+        Some((Tool::Cmu | Tool::Kmu, _)) | None => command.name() == Some("changePswd"),
     }
 }

@@ -3,8 +3,8 @@
 
 use super::evaluation::{Evaluation, OnWarning};
 use super::reason::activation_explanation;
-use crate::shell::{OnError, redact_for_any_tool};
-use crate::testbed::{SessionOptions, Testbed};
+use crate::runner::{OnError, Runner, SessionOptions};
+use crate::tools::redact_for_any_tool;
 use crate::transcript::failure::{FailureKind, UnplayedLine};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Journal, Log};
@@ -28,14 +28,14 @@ pub(crate) enum StopRule {
 }
 
 impl StopRule {
-    /// Returns the rule that applies to the next session on this testbed, given its kind of cluster and `--on-error`.
-    pub(crate) fn for_session(self, testbed: &Testbed) -> Self {
+    /// Returns the rule that applies to the next session on this runner, given its kind of cluster and `--on-error`.
+    pub(crate) fn for_session(self, runner: &Runner) -> Self {
         // The `--on-error` of the file's `#! options`, or else of the command line, or else `stop`.
-        let stated = testbed.options(SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() });
-        let on_command_line = testbed.environment.arguments.on_error;
-        let is_requested = [on_command_line, testbed.arguments().on_error].contains(&Some(OnError::Stop));
+        let stated = runner.options(SessionOptions { on_error: OnError::Stop, ..SessionOptions::default() });
+        let on_command_line = runner.environment.arguments.on_error;
+        let is_requested = [on_command_line, runner.arguments().on_error].contains(&Some(OnError::Stop));
         match (on_command_line, stated.on_error) {
-            _ if !testbed.is_lasting() => Self::Never,
+            _ if !runner.clusters.is_lasting() => Self::Never,
             (Some(OnError::Continue), _) => Self::Never,
             _ if self == Self::OnRequest && is_requested => Self::AtNewFailure,
             _ if self == Self::OnRequest => Self::AtDoubtfulDeletion,
@@ -109,9 +109,9 @@ impl Evaluation {
     }
 
     /// Returns the value of [`Playback::unsafe_step`](crate::transcript::Playback::unsafe_step). Call this when the run
-    /// is over, so that the testbed has the file's last `#! options`.
-    pub(crate) fn unsafe_step(&self, unplayed: &[UnplayedLine], testbed: &Testbed) -> Option<usize> {
-        if !StopRule::AtNewFailure.for_session(testbed).heeds_failures() {
+    /// is over, so that the runner has the file's last `#! options`.
+    pub(crate) fn unsafe_step(&self, unplayed: &[UnplayedLine], runner: &Runner) -> Option<usize> {
+        if !StopRule::AtNewFailure.for_session(runner).heeds_failures() {
             return None;
         }
         self.first_unsafe_failure.or(unplayed.first().map(|line| line.number))

@@ -12,7 +12,7 @@ use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts, wo
 use super::pattern::Bindings;
 use super::tolerance::advice;
 use super::tolerance::random::with_joined_values;
-use crate::outcome::Unstable;
+use crate::tools::outcome::Unstable;
 
 /// The maximum number of expected lines that are tried as a pattern for one printed line. The limit keeps the time for
 /// a diff linear.

@@ -5,8 +5,7 @@
 //! be dropped, although later steps rely on it.
 
 use super::shell_line::{self, first_word, may_be_path};
-use crate::shell::Tool;
-use crate::{cmu, kmu};
+use crate::tools::{Tool, cmu, kmu};
 
 /// A shorter word, such as `q`, is more likely a directory than an abbreviated command.
 const MIN_ABBREVIATION: usize = 3;
@@ -47,8 +46,8 @@ fn begins_command(word: &str, next: &str) -> bool {
 /// An everyday word such as `share` has to be followed by an argument.
 fn is_abbreviation(word: &str) -> bool {
     word.len() >= MIN_ABBREVIATION
-        && Tool::Console.command(word).is_some()
-        && (Tool::Console.accepts(word) || word.contains(char::is_uppercase))
+        && Tool::Cmu.command(word).is_some()
+        && (Tool::Cmu.accepts(word) || word.contains(char::is_uppercase))
 }
 
 /// Returns whether a word is a number, such as a key handle, a placeholder, or a user's type.

@@ -1,14 +1,12 @@
 //! Parses the lines of a code block that runs. `reader` has decided that the block runs, and this module decides for
 //! each line whether it is a command, an answer to a prompt, output, or a shell command that is left out.
 
-use super::LeftOut;
 use super::element::CodeBlock;
 use super::lost_step::joined_lines;
 use super::reader::{Continued, Mode, Reader};
-use super::shell_line;
 use super::stray::{self, Place};
-use crate::cli;
-use crate::shell::Tool;
+use super::{LeftOut, shell_line};
+use crate::tools::{Tool, cli};
 use crate::transcript::banner;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{
@@ -184,12 +182,12 @@ impl Reader {
         match kind {
             LineKind::Output if self.continued.is_some() => (continuation(line), LineKind::Continuation),
             // In YAML, `Command:` is a key, and not the prompt of `key_mgmt_util`.
-            LineKind::Command(Tool::Keys) if block.place() == Place::Yaml => {
+            LineKind::Command(Tool::Kmu) if block.place() == Place::Yaml => {
                 (line.to_owned(), LineKind::Output)
             }
             LineKind::Command(Tool::Cli) => match text.strip_prefix(prompt_of(Tool::Cli)) {
                 Some(typed) if self.is_for_console(typed, block) => {
-                    (format!("{}{typed}", prompt_of(Tool::Console)), LineKind::Command(Tool::Console))
+                    (format!("{}{typed}", prompt_of(Tool::Cmu)), LineKind::Command(Tool::Cmu))
                 }
                 Some(_) | None => (without_blanks_after_backslash(text).to_owned(), kind),
             },
@@ -205,17 +203,17 @@ impl Reader {
     /// belongs to `cloudhsm-cli`, but pages also write it in place of the console's `aws-cloudhsm>`.
     fn is_for_console(&self, typed: &str, block: &CodeBlock) -> bool {
         let is_only_console = |word: &str| {
-            Tool::Console.command(word).is_some() && !cli::is_command(word) && !Tool::Cli.accepts(word)
+            Tool::Cmu.command(word).is_some() && !cli::is_command(word) && !Tool::Cli.accepts(word)
         };
         match typed.split_whitespace().collect::<Vec<_>>().as_slice() {
             ["help", topic, ..] if cli::is_command(topic) => {
-                self.turns.current == Some(Tool::Console) && Tool::Console.accepts(typed)
+                self.turns.current == Some(Tool::Cmu) && Tool::Cmu.accepts(typed)
             }
             ["help", _, ..] => true,
             // Both tools have a plain `help`, so the tool in use gets it. If no tool is in use yet, the list of
             // commands in the block decides: `loginHSM` points to the console.
             ["help"] => match self.turns.current {
-                Some(tool) => tool == Tool::Console,
+                Some(tool) => tool == Tool::Cmu,
                 None => block.text.contains("loginHSM"),
             },
             [word, ..] => is_only_console(word),

@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::blocks::{Parsed, Region};
 use super::directive::{PageDirective, is_unread_directive};
 use super::element::Element;
-use crate::testbed::directive;
+use crate::runner::directive;
 
 const HTML_OPEN: &str = "<!--";
 const HTML_CLOSE: &str = "-->";

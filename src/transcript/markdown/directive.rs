@@ -1,7 +1,7 @@
 //! The directives (`#! …`) that only a Markdown page has. They tell `check` how to read the page. The other directives,
-//! such as `#! cluster 2`, are instructions for the testbed, which provides the cluster.
+//! such as `#! cluster 2`, are instructions for the runner, which provides the cluster.
 
-use crate::testbed::Directive;
+use crate::runner::Directive;
 
 /// A directive's keyword, with its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

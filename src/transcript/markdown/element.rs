@@ -5,7 +5,6 @@ use crate::transcript::finding::FindingKind;
 
 /// A fenced or indented block, also inside a list or a quotation.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct CodeBlock {
     /// The text after the opening fence, such as `sh`. `None` for an indented block.
     pub info: Option<String>,

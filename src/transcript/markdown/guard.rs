@@ -9,11 +9,11 @@ use super::lost_step::{Joined, joined_lines};
 use super::reader::Reader;
 use super::shell_line::{CONFIG_VARIABLE, Invocation, may_be_for_shell, sets_variable, tool_of_program};
 use super::shell_words::concerns_tools;
-use crate::console::LineRules;
-use crate::shell::Tool;
+use crate::tools::Tool;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, shell_command};
 use crate::transcript::parsed::{ParsedLine, Source};
+use crate::ui::LineRules;
 
 /// The configuration of a tool that is started without naming one, in the form of [`Invocation::configuration`].
 const DEFAULT_CONFIGURATION: &str = "/opt/cloudhsm/etc";

@@ -11,8 +11,7 @@ use super::placeholders::accepts_with_samples;
 use super::reader::Reader;
 use super::shell_line::{Invocation, before_operator, ends_with_grep, tool_of_program};
 use super::stray::{Place, without_markers};
-use crate::cli;
-use crate::shell::Tool;
+use crate::tools::{Tool, cli};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, command, shell_command};
@@ -145,9 +144,7 @@ fn is_valid_command(text: &str) -> bool {
     // it has a capital letter inside, as `deleteU` has.
     let is_named = |name: &str| name == word || word.chars().skip(1).any(char::is_uppercase);
     let is_of = |tool: Tool| tool.command(text).is_some_and(is_named) && accepts_with_samples(tool, text);
-    is_of(Tool::Console)
-        || is_of(Tool::Keys)
-        || (cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
+    is_of(Tool::Cmu) || is_of(Tool::Kmu) || (cli::is_command(word) && accepts_with_samples(Tool::Cli, text))
 }
 
 /// Returns whether a line for a shell runs a command of a tool, wherever the tool's name stands. Accepts
@@ -159,8 +156,8 @@ fn is_single_command(line: &str) -> bool {
         let program = word.rsplit('(').next().unwrap_or(word);
         match tool_of_program(program) {
             Some(Tool::Cli) => return accepts_with_samples(Tool::Cli, before_operator(arguments)),
-            Some(Tool::Keys) => return arguments.trim_start().starts_with("singlecmd "),
-            Some(Tool::Console) => return arguments.split_whitespace().any(|word| word == "-c"),
+            Some(Tool::Kmu) => return arguments.trim_start().starts_with("singlecmd "),
+            Some(Tool::Cmu) => return arguments.split_whitespace().any(|word| word == "-c"),
             None => rest = arguments,
         }
     }

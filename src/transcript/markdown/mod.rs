@@ -50,7 +50,7 @@ use super::finding::Finding;
 use super::gap::Gap;
 use super::line::{LineKind, answer, command, is_fence};
 use super::parsed::Assignment;
-use crate::shell::Tool;
+use crate::tools::Tool;
 use spellings::Spellings;
 use stray::Place;
 
@@ -58,7 +58,6 @@ pub use super::compare::excerpt::as_shown;
 pub use blocks::code_blocks;
 pub(super) use comments::{before_comment_end, opens_comment};
 pub(super) use directive::PageDirective;
-pub use element::CodeBlock;
 pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;

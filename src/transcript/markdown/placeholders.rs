@@ -12,16 +12,16 @@ use std::ops::Range;
 use protocol::Secret;
 use protocol::user::FIRST_PASSWORD;
 
-use crate::cli::Quoting;
-use crate::console::is_password_flag;
-use crate::shell::Tool;
-use crate::testbed::Directive;
+use crate::runner::Directive;
+use crate::tools::Tool;
+use crate::tools::cli::Quoting;
 use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::LineKind;
 use crate::transcript::parsed::{Assignment, ClusterKind};
 use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
+use crate::ui::is_password_flag;
 
 /// The beginning of the variables' names. Without a prefix, `<user>` and `<path>` would silently get the values of
 /// `USER` and `PATH`.

@@ -8,13 +8,13 @@ use super::directive::PageDirective;
 use super::element::{CodeBlock, Element, Stray};
 use super::placeholders::{MARKS, has_placeholder, unused_variables};
 use super::run_line::RunState;
-use super::shell_line;
 use super::spellings::placeholder_for;
 use super::stray::{self, Place};
 use super::turns::Turns;
-use super::{LeftOut, Page};
-use crate::shell::{Tool, program_named};
-use crate::testbed::{Directive, directive};
+use super::{LeftOut, Page, shell_line};
+use crate::runner::{Directive, directive};
+use crate::tools::Tool;
+use crate::tools::advice::misplaced::program_named;
 use crate::transcript::banner;
 use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
@@ -249,7 +249,7 @@ impl Reader {
         }
     }
 
-    /// Notes what a directive for the testbed means for the lines below it.
+    /// Notes what a directive for the runner means for the lines below it.
     fn note_directive(&mut self, index: usize, line: &str) {
         let is_in_comment = self.last_directive == Some(index);
         match directive(line).map(Directive::parse) {
@@ -437,7 +437,7 @@ fn begins_anew(block: &CodeBlock) -> bool {
 pub(super) fn has_command_prompt(block: &CodeBlock) -> bool {
     block.text.lines().any(|line| match command(line.trim_start()) {
         // Configuration files have a key `Command:`, too, but rarely with a plain word after it.
-        Some((prompt, typed)) if tool_of(prompt) == Tool::Keys => {
+        Some((prompt, typed)) if tool_of(prompt) == Tool::Kmu => {
             block.place() != Place::Yaml
                 && typed.split_whitespace().next().is_some_and(|word| {
                     word.starts_with(|first: char| first.is_ascii_alphabetic())

@@ -3,13 +3,11 @@
 
 use std::mem;
 
-use super::LeftOut;
 use super::block_lines::{continuation, without_blanks_after_backslash};
 use super::reader::{Continued, Reader};
 use super::run_line::{self, RunLine, RunState};
-use super::shell_line;
-use crate::cmu;
-use crate::shell::Tool;
+use super::{LeftOut, shell_line};
+use crate::tools::{Tool, cmu};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{LineKind, is_continued, is_spaced_comment, prompt_of};
 use crate::transcript::parsed::{Assignment, ParsedLine, Source};

@@ -8,7 +8,7 @@ use super::appended_command::has_appended_command;
 use super::placeholders::with_sample_values;
 use super::shell_line::{Invocation, assignment, first_word, is_subcommand, needs_shell, words};
 
-use crate::shell::Tool;
+use crate::tools::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, shell_command, tool_of};
 use crate::transcript::parsed::{Assignment, Source};
@@ -108,13 +108,13 @@ fn read_invocation<'a>(invocation: &Invocation<'a>, line: &str) -> Result<RunLin
         .collect::<Option<_>>()
         .ok_or(FindingKind::NeedsShell)?;
     match (tool, invocation.start_options()) {
-        (Tool::Console, _) if has_appended_command(typed) => Err(FindingKind::NeedsShell),
+        (Tool::Cmu, _) if has_appended_command(typed) => Err(FindingKind::NeedsShell),
         (_, Some(options)) if options.is_empty() => Ok(RunLine::Start(tool)),
         _ if needs_shell(line) => Err(FindingKind::NeedsShell),
         (Tool::Cli, Some(_)) => Err(FindingKind::InteractiveOptions),
         (Tool::Cli, None) if is_login(typed) => Err(FindingKind::OneShotLogin),
         (Tool::Cli, None) => Ok(RunLine::Single { typed, prefix }),
-        (Tool::Console | Tool::Keys, _) => Err(FindingKind::NeedsShell),
+        (Tool::Cmu | Tool::Kmu, _) => Err(FindingKind::NeedsShell),
     }
 }
 
@@ -154,11 +154,11 @@ mod tests {
             Ok(RunLine::Single { .. }) => Some(Tool::Cli),
             other => other.map(|_| None).unwrap(),
         };
-        assert_eq!(tool("listUsers", None), Some(Tool::Console));
-        assert_eq!(tool("listUsers", Some(Tool::Keys)), Some(Tool::Keys));
-        assert_eq!(tool("loginHSM CO admin <admin password>", Some(Tool::Keys)), Some(Tool::Console));
+        assert_eq!(tool("listUsers", None), Some(Tool::Cmu));
+        assert_eq!(tool("listUsers", Some(Tool::Kmu)), Some(Tool::Kmu));
+        assert_eq!(tool("loginHSM CO admin <admin password>", Some(Tool::Kmu)), Some(Tool::Cmu));
         assert_eq!(tool("$ /opt/cloudhsm/bin/cloudhsm-cli key list", None), Some(Tool::Cli));
-        assert_eq!(tool("createUser CU bob a$b|c;d", None), Some(Tool::Console));
+        assert_eq!(tool("createUser CU bob a$b|c;d", None), Some(Tool::Cmu));
         assert_eq!(
             tool("cloudhsm-cli key list --filter 'attr.label=a|b' attr.id=<id> # a|b", None),
             Some(Tool::Cli)

@@ -2,8 +2,8 @@
 //! its words and pipes, `sudo`, assignments, and the call of a tool.
 
 use super::placeholders::{placeholders, with_sample_values};
-use crate::cli::{self, Quoting};
-use crate::shell::{Tool, takes_value};
+use crate::tools::cli::{self, Quoting};
+use crate::tools::{Tool, takes_value};
 
 /// The characters of a shell's pipes, lists, redirections and subshells.
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
@@ -52,13 +52,13 @@ impl<'a> Invocation<'a> {
     /// Returns whether the line only starts its tool. This project's `key_mgmt_util`, unlike AWS's, may be given a
     /// configuration file as the console is, so its arguments are read by the console's rules.
     pub(super) fn is_start(&self) -> bool {
-        if self.tool != Tool::Keys {
+        if self.tool != Tool::Kmu {
             return self.start_options().is_some();
         }
         // `key_mgmt_util` takes only one configuration, so a bare word beside another argument is meant as a command.
         let has_command = self.has_bare_word() && self.leading_arguments().len() > 1;
-        let is_command = |word: &&str| Tool::Keys.command(word) == Some(word);
-        let as_console = Self { assignments: Vec::new(), tool: Tool::Console, ..*self };
+        let is_command = |word: &&str| Tool::Kmu.command(word) == Some(word);
+        let as_console = Self { assignments: Vec::new(), tool: Tool::Cmu, ..*self };
         !has_command
             && !self.leading_arguments().iter().any(is_command)
             && as_console.start_options().is_some()
@@ -96,11 +96,11 @@ impl<'a> Invocation<'a> {
                 words.into_iter().filter(|word| *word != "interactive").collect()
             }
             Tool::Cli => return None,
-            Tool::Console => words
+            Tool::Cmu => words
                 .into_iter()
                 .skip_while(|word| may_be_path(word) || may_be_bare_directory(word))
                 .collect(),
-            Tool::Keys => words,
+            Tool::Kmu => words,
         };
         let runs_commands = options.iter().any(|word| SCRIPT_OPTIONS.contains(word));
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
@@ -150,7 +150,7 @@ impl<'a> Invocation<'a> {
 /// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;
 /// rejects `check`, `listUsers` and `key_mgmt_util`.
 fn may_be_bare_directory(word: &str) -> bool {
-    let is_command = Tool::Console.command(word) == Some(word);
+    let is_command = Tool::Cmu.command(word) == Some(word);
     let is_reserved = is_command || SUBCOMMANDS.contains(&word) || tool_of_program(word).is_some();
     !is_reserved && !word.starts_with('-') && !may_be_path(word)
 }

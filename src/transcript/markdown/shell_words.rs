@@ -10,8 +10,7 @@ use super::shell_line::{
     tool_of_program, without_sudo,
 };
 use super::stray::Place;
-use crate::cli;
-use crate::shell::Tool;
+use crate::tools::{Tool, cli};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::shell_command;
 
@@ -21,10 +20,7 @@ impl Page {
     pub(super) fn add_shell_words(&mut self, number: usize, words: &str) {
         let is_reserved = |word: &str| {
             let is_of = |tool: Tool| tool.command(word).is_some_and(|name| name.eq_ignore_ascii_case(word));
-            tool_of_program(word).is_some()
-                || cli::is_command(word)
-                || is_of(Tool::Console)
-                || is_of(Tool::Keys)
+            tool_of_program(word).is_some() || cli::is_command(word) || is_of(Tool::Cmu) || is_of(Tool::Kmu)
         };
         if words.is_empty() {
             self.errors.push(FindingKind::Malformed("shell WORD…").at(number));

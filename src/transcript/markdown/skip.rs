@@ -70,7 +70,7 @@ fn has_code_or_step(element: &Element) -> bool {
     }
 }
 
-/// Returns whether an element is a comment's `#! run COMMAND`, or its directive for the testbed, such as `#! setup`.
+/// Returns whether an element is a comment's `#! run COMMAND`, or its directive for the runner, such as `#! setup`.
 fn is_hidden_step(element: &Element) -> bool {
     matches!(element, Element::Directive(_, line) if matches!(PageDirective::parse(line), None | Some(PageDirective::Run(_))))
 }

@@ -5,11 +5,11 @@
 
 use super::html::{Context, Renderer};
 use super::placeholders::accepts_with_samples;
-use crate::sanitize::is_unsafe;
-use crate::shell::Tool;
-use crate::testbed::Directive;
+use crate::runner::Directive;
+use crate::tools::Tool;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
+use crate::ui::sanitize::is_unsafe;
 
 /// A word that differs from a prompt by at most this many typing errors is taken for that prompt, misspelt.
 const MAX_EDITS: usize = 2;
@@ -60,9 +60,9 @@ pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Finding
     let is_whole = |text: &str| {
         let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };
         match tool_of(prompt) {
-            Tool::Keys => false,
+            Tool::Kmu => false,
             // Pages also write the console's prompt with a blank, which makes it that of `cloudhsm-cli`.
-            tool => [tool, Tool::Console].into_iter().any(|tool| accepts_with_samples(tool, typed)),
+            tool => [tool, Tool::Cmu].into_iter().any(|tool| accepts_with_samples(tool, typed)),
         }
     };
     let is_step =
@@ -101,8 +101,8 @@ fn resembles_command(text: &str) -> bool {
 fn step_at_start(line: &str, place: Place) -> Option<FindingKind> {
     let Some((prompt, typed)) = command(line) else { return misspelt(line, place) };
     let is_step = match (tool_of(prompt), place) {
-        (Tool::Keys, Place::Yaml) => false,
-        (Tool::Keys, _) | (_, Place::Output) => named_tool(typed).is_some(),
+        (Tool::Kmu, Place::Yaml) => false,
+        (Tool::Kmu, _) | (_, Place::Output) => named_tool(typed).is_some(),
         (_, Place::Prose | Place::Code | Place::Yaml) => !typed.trim().is_empty(),
     };
     is_step.then_some(if place == Place::Prose { FindingKind::OutsideCode } else { FindingKind::BehindText })
@@ -141,13 +141,13 @@ fn is_numbered(prompt: &str) -> bool {
 
 /// Returns the console's prompt that a text resembles: `aws-cloudhsm>`, or that of server mode, such as `server1>`.
 fn nearest_prompt(written: &str) -> Option<String> {
-    if written.len() > 2 * prompt_of(Tool::Console).len() {
+    if written.len() > 2 * prompt_of(Tool::Cmu).len() {
         return None;
     }
     let number: String = written.chars().filter(char::is_ascii_digit).collect();
     let server = format!("server{}>", if number.is_empty() { "0" } else { &number });
     let is_near = |prompt: &String| strsim::damerau_levenshtein(&written.to_lowercase(), prompt) <= MAX_EDITS;
-    [prompt_of(Tool::Console).to_owned(), server].into_iter().find(is_near)
+    [prompt_of(Tool::Cmu).to_owned(), server].into_iter().find(is_near)
 }
 
 /// Removes the indentation, and the marks of quotations, lists, tasks, definitions, footnotes and a shell's prompt.

@@ -1,8 +1,9 @@
 //! Divides a page into *turns*. A turn is a run of consecutive lines that one tool's session reads, with the directives
 //! above them. A new turn begins where another tool's prompt appears, or where a session ends or begins.
 
-use crate::shell::Tool;
-use crate::testbed::{Directive, Site};
+use crate::hsms::Site;
+use crate::runner::Directive;
+use crate::tools::Tool;
 use crate::transcript::parsed::Turn;
 
 /// The turns so far.
@@ -51,7 +52,7 @@ impl Turns {
         self.open = None;
     }
 
-    /// Records a directive for the testbed, which may end all sessions and select a tool.
+    /// Records a directive for the runner, which may end all sessions and select a tool.
     pub(super) fn directive(&mut self, directive: &Directive<'_>) {
         if directive.begins_session() {
             self.restart.get_or_insert(self.end);
@@ -77,7 +78,7 @@ impl Turns {
     pub(super) fn finish(mut self, lines: usize) -> Vec<Turn> {
         // If a directive below the last command has ended all sessions, the remaining lines get a turn of their own.
         if self.restart.is_some() && !self.turns.is_empty() {
-            self.begin(self.current.unwrap_or(Tool::Console));
+            self.begin(self.current.unwrap_or(Tool::Cmu));
         }
         if let Some(last) = self.turns.last_mut() {
             last.end = lines;

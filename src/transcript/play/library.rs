@@ -1,13 +1,12 @@
-//! Replays a transcript, or records a script, on a testbed.
+//! Replays a transcript, or records a script.
 //!
 //! A script has only input, whereas a transcript also has the prompts and the expected output. Both may have
 //! directives, such as `#! clone 1`, which a [`Stage`] runs.
 
 use super::recorder::{Recorder, record_comment};
 use super::sessions;
-use crate::console::Console;
-use crate::shell::{Shell, Tool};
-use crate::testbed::{SessionOptions, Testbed};
+use crate::runner::{Runner, SessionOptions};
+use crate::tools::{Session, Tool};
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::compare::whole::Change;
@@ -19,6 +18,7 @@ use crate::transcript::parsed::ParsedLine;
 use crate::transcript::password::pin_use;
 use crate::transcript::read::turns::{Section, sections, turns};
 use crate::transcript::{Playback, Player, Stage, Strictness};
+use crate::ui::Console;
 
 /// Replays sessions that have no text around them, with a custom stage for the directives.
 ///
@@ -27,25 +27,25 @@ use crate::transcript::{Playback, Player, Stage, Strictness};
 /// If a directive fails.
 pub fn replay_staged(
     transcript: &str,
-    testbed: &Testbed,
+    runner: &Runner,
     stage: impl Stage,
     strictness: Strictness,
 ) -> Result<Playback, String> {
     let player = Player::of_transcript(transcript, strictness, stage);
-    sessions::play(player, &turns(transcript), testbed, StopRule::Never, None).map_err(Finding::message)
+    sessions::play(player, &turns(transcript), runner, StopRule::Never, None).map_err(Finding::message)
 }
 
 /// Runs a script as if it were piped into the tool, and returns its transcript. `stop_rule` may end the script before a
 /// deletion.
 pub(crate) fn record_sessions(
     script: &str,
-    testbed: &Testbed,
+    runner: &Runner,
     stop_rule: StopRule,
 ) -> Result<Playback, Finding> {
-    let mut stage = testbed;
+    let mut stage = runner;
     let lines: Vec<&str> = files::lines(script).collect();
     let journal = Journal::default();
-    journal.log().origins = testbed.origins.clone();
+    journal.log().origins = runner.origins.clone();
     let check_directives =
         || Evaluation::new(&[], Form::AllPrompts, Strictness::Exact).check_directives(&journal);
     let mut has_skipped_prompts = false;
@@ -54,7 +54,7 @@ pub(crate) fn record_sessions(
         section.start_at_first_fault();
         journal.log().current = None;
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
-            record_comment(&journal, stop_rule.for_session(testbed), number, line, &mut stage);
+            record_comment(&journal, stop_rule.for_session(runner), number, line, &mut stage);
             check_directives()?;
         }
 
@@ -62,14 +62,14 @@ pub(crate) fn record_sessions(
         let body = section.body();
         let mut recorder =
             Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
-        recorder.stop_rule = stop_rule.for_session(testbed);
+        recorder.stop_rule = stop_rule.for_session(runner);
         // As for a pipe, an author who gives `--on-error` has chosen what follows a failure.
         recorder.guards_selection = stop_rule == StopRule::OnRequest
-            && section.target.0 == Tool::Console
-            && testbed.is_lasting()
-            && testbed.arguments().on_error.is_none();
+            && section.target.0 == Tool::Cmu
+            && runner.clusters.is_lasting()
+            && runner.arguments().on_error.is_none();
         if !body.is_empty() && !journal.log().has_stopped {
-            record_session(&mut recorder, &journal, &section, testbed)?;
+            record_session(&mut recorder, &journal, &section, runner)?;
         }
         recorder.finish();
         if recorder.has_skipped_prompts.get() {
@@ -90,7 +90,7 @@ pub(crate) fn record_sessions(
 
     let form = if has_skipped_prompts { Form::FewerPrompts } else { Form::AllPrompts };
     let mut evaluation = Evaluation::new(&[], form, Strictness::Exact);
-    let mut playback = Playback::of_run(&journal, &mut evaluation, testbed);
+    let mut playback = Playback::of_run(&journal, &mut evaluation, runner);
     // The whole transcript is new text, so the diff shows all of it.
     playback.changes = vec![Change::Added(playback.text.clone())];
     playback.output_starts = None;
@@ -102,20 +102,20 @@ fn record_session(
     console: &mut dyn Console,
     journal: &Journal,
     section: &Section<'_>,
-    testbed: &Testbed,
+    runner: &Runner,
 ) -> Result<(), Finding> {
     let banner_start = journal.mark();
     let (tool, _) = section.target;
     let body = section.body();
     let pin = pin_use(tool, &ParsedLine::of_script(tool, &body));
-    let options = testbed.options(SessionOptions::default());
-    let work = |shell: Option<&mut dyn Shell>| {
+    let options = runner.options(SessionOptions::default());
+    let work = |shell: Option<&mut dyn Session>| {
         // The startup banner is left out, unless the body begins with a directive that injects a fault. There, the
         // banner above the directive tells a replay to connect first, and only then to inject the fault.
         if directive(&body).is_none() {
             journal.trim_banner(banner_start, &[], shell.is_some());
         }
-        journal.run(shell, options.on_error, testbed);
+        journal.run(shell, options.on_error, runner);
     };
-    testbed.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
+    runner.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
 }

@@ -9,18 +9,18 @@ use std::io::{self, Read, Sink};
 use std::mem;
 use std::rc::Rc;
 
-use crate::cmu::SelectionCommand;
-use crate::console::{
-    Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, redact_complete_line, report,
-};
-use crate::outcome::Outcome;
-use crate::shell::{Tool, intended_selection};
-use crate::testbed::Directive;
+use crate::runner::Directive;
+use crate::tools::Tool;
+use crate::tools::cmu::{SelectionCommand, intended_selection};
+use crate::tools::outcome::Outcome;
 use crate::transcript::Stage;
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::journal::{Command, Journal, Log, Mark};
 use crate::transcript::line::{LineKind, is_command_input, is_deletion, prompt_of, redacted};
+use crate::ui::{
+    Console, EchoedBy, Input, MissingPassword, NOT_A_PASSWORD, Script, redact_complete_line, report,
+};
 use protocol::Secret;
 
 /// Wraps a [`Script`], and records each line of input behind the prompt that took it.
@@ -400,9 +400,9 @@ impl Console for Recorder<'_> {
         input.map(|input| self.unless_stopped(input))
     }
 
-    fn expects_the_original(&self) -> bool {
+    fn is_aws_compatible(&self) -> bool {
         self.has_skipped_prompts.set(true);
-        self.script.expects_the_original()
+        self.script.is_aws_compatible()
     }
 
     fn secret(&mut self, prompt: &str) -> Input<Secret> {

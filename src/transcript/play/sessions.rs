@@ -7,15 +7,14 @@
 use std::cell::RefCell;
 
 use super::player::SharedPlayer;
-use crate::cmu::Caution;
-use crate::console::Console;
-use crate::kmu;
-use crate::shell::Tool;
-use crate::testbed::{PinUse, SessionOptions, Target, Testbed, ToolSession};
+use crate::runner::{PinUse, Runner, SessionOptions, Target, ToolSession};
+use crate::tools::cmu::Caution;
+use crate::tools::{Tool, kmu};
 use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
 use crate::transcript::password::pin_use;
+use crate::ui::Console;
 
 use crate::transcript::parsed::Turn;
 use crate::transcript::{Playback, Player, Stage, banner};
@@ -25,7 +24,7 @@ struct Sessions<'s, S> {
     open: Vec<(Tool, ToolSession<'s>)>,
     player: &'s RefCell<Player<S>>,
     journal: Journal,
-    testbed: &'s Testbed,
+    runner: &'s Runner,
     /// What ends the run early, so that later commands cannot do harm. The rule does not apply on a test cluster.
     stop_rule: StopRule,
     pause: Option<Pause<'s>>,
@@ -44,7 +43,7 @@ pub(crate) struct Pause<'p> {
 pub(crate) fn play<S: Stage>(
     mut player: Player<S>,
     turns: &[Turn],
-    testbed: &Testbed,
+    runner: &Runner,
     stop_rule: StopRule,
     pause: Option<Pause<'_>>,
 ) -> Result<Playback, Finding> {
@@ -55,8 +54,8 @@ pub(crate) fn play<S: Stage>(
     // console of its own, and all consoles read from the one player.
     let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
     let mut unused_consoles = consoles.iter_mut();
-    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, testbed, stop_rule, pause };
-    let playback = run_turns(&player, turns, testbed, stop_rule, |turn, next| match unused_consoles.next() {
+    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, runner, stop_rule, pause };
+    let playback = run_turns(&player, turns, runner, stop_rule, |turn, next| match unused_consoles.next() {
         Some(console) => sessions.take_turn(turn, next, console),
         None => Ok(()),
     });
@@ -68,19 +67,19 @@ pub(crate) fn play<S: Stage>(
 fn run_turns<S: Stage>(
     player: &RefCell<Player<S>>,
     turns: &[Turn],
-    testbed: &Testbed,
+    runner: &Runner,
     stop_rule: StopRule,
     mut session: impl FnMut(&Turn, Option<&Turn>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let journal = player.borrow().journal();
-    journal.log().origins = testbed.origins.clone();
+    journal.log().origins = runner.origins.clone();
     for (index, turn) in turns.iter().enumerate() {
         player.borrow_mut().play_until(turn.end);
         if player.borrow_mut().has_diverged() {
             player.borrow_mut().abandon_turn();
             continue;
         }
-        player.borrow_mut().read_comments_under(|| stop_rule.for_session(testbed));
+        player.borrow_mut().read_comments_under(|| stop_rule.for_session(runner));
         player.borrow_mut().evaluation.check_directives(&journal)?;
         let has_lines = !player.borrow().rest().is_empty();
         let has_stopped = journal.log().has_stopped || player.borrow().evaluation.stopped_at.is_some();
@@ -94,7 +93,7 @@ fn run_turns<S: Stage>(
     // This call records whether the stop rule applies to the last command. Nothing is left to stop in this file, but
     // `check` must then not run the next files.
     player.has_diverged();
-    Ok(Playback::of_run(&journal, &mut player.evaluation, testbed))
+    Ok(Playback::of_run(&journal, &mut player.evaluation, runner))
 }
 
 impl<'s, S: Stage> Sessions<'s, S> {
@@ -122,8 +121,8 @@ impl<'s, S: Stage> Sessions<'s, S> {
         }
 
         if let Some(mut session) = session {
-            self.testbed.resume_session(tool);
-            self.journal.run_commands(session.shell(), options.on_error, self.testbed);
+            self.runner.resume_session(tool);
+            self.journal.run_commands(session.shell(), options.on_error, self.runner);
             if let Some(pause) = self.pause.filter(|_| self.player.borrow().is_paused()) {
                 (pause.take_over)(session, turn.target);
             } else if self.player.borrow().is_waiting() && !is_single_command {
@@ -146,13 +145,13 @@ impl<'s, S: Stage> Sessions<'s, S> {
     /// prompts.
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
-        let is_test = self.testbed.supports_directives();
+        let is_test = self.runner.clusters.supports_directives();
         // A test cluster has nothing to lose, so a page that omits a confirmation runs there as if with `--yes`.
         let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
-        let mut options = self.testbed.options(SessionOptions { caution, ..SessionOptions::default() });
-        player.stop_rule = self.stop_rule.for_session(self.testbed);
+        let mut options = self.runner.options(SessionOptions { caution, ..SessionOptions::default() });
+        player.stop_rule = self.stop_rule.for_session(self.runner);
         // Unless this is a test cluster, changes are permanent. The command line then overrides the file.
-        if !is_test && let Some(on_error) = self.testbed.environment.arguments.on_error {
+        if !is_test && let Some(on_error) = self.runner.environment.arguments.on_error {
             options.on_error = on_error;
         }
         player.evaluation.is_on_test_cluster = is_test;
@@ -178,16 +177,16 @@ impl<'s, S: Stage> Sessions<'s, S> {
         };
 
         // List the HSMs again, because a directive may have added a clone of the cluster since the last session.
-        let dials = self.testbed.dials(Tool::Console, None).map_err(Finding::unusable)?;
+        let dials = self.runner.dials(Tool::Cmu, None).map_err(Finding::unusable)?;
         self.player.borrow_mut().evaluation.hsms =
             dials.into_iter().flat_map(|it| [it.name, it.hostname]).collect();
 
         let banner_start = self.journal.mark();
-        let mut session = self.testbed.open(turn.target, console, options).map_err(Finding::unusable)?;
-        if let ToolSession::Console(session) = &mut session {
+        let mut session = self.runner.open(turn.target, console, options).map_err(Finding::unusable)?;
+        if let ToolSession::Cmu(session) = &mut session {
             session.asks_despite_ignore = self.player.borrow().ignores_refusals();
         }
-        let has_started = self.testbed.start_up(&mut session, options, pin);
+        let has_started = self.runner.start_up(&mut session, options, pin);
 
         // At a terminal, `key_mgmt_util` begins with its list of commands. If the file was copied from a terminal and
         // has that list above its first prompt, print the list here, too.
@@ -214,7 +213,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
         }
         self.journal.discard_since(goodbye_start);
         if self.open.is_empty() {
-            self.testbed.end_session();
+            self.runner.end_session();
         }
     }
 }

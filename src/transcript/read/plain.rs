@@ -3,7 +3,7 @@
 //! ends.
 
 use super::layout::{Layout, Line, Role, dedented, indentation};
-use crate::testbed::Directive;
+use crate::runner::Directive;
 use crate::transcript::banner;
 use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt};
 use crate::transcript::parsed::ParsedLine;

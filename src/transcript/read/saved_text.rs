@@ -1,7 +1,7 @@
 //! Reads a transcript or a script with any line endings, so that an updated text can be written with the same endings.
 
-use crate::command::split;
-use crate::shell::Tool;
+use crate::tools::Tool;
+use crate::tools::grammar::split;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::{LineKind, command};
 

@@ -3,8 +3,9 @@
 //! The lines of a session consist of a *lead* and a *body*. The lead has the comments, directives and blank lines
 //! before the tool starts, and the body has the rest.
 
-use crate::shell::Tool;
-use crate::testbed::{Directive, Site};
+use crate::hsms::Site;
+use crate::runner::Directive;
+use crate::tools::Tool;
 use crate::transcript::line::{LineKind, command, tool_of};
 use crate::transcript::parsed::Turn;
 

@@ -5,15 +5,14 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::cmu;
-use crate::console::redact_complete_line;
-use crate::shell::{Tool, redact_for_any_tool};
-use crate::testbed::Directive;
+use crate::runner::Directive;
+use crate::tools::{Tool, cmu, redact_for_any_tool};
 use crate::transcript::line::{
     LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
 };
 use crate::transcript::markdown::{PageDirective, before_comment_end, opens_comment};
 use crate::transcript::password::may_prompt;
+use crate::ui::redact_complete_line;
 
 /// What replaces a password. Its length is fixed, so that it does not reveal the length of the password.
 const STARS: &str = "********";

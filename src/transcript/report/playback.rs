@@ -8,8 +8,9 @@ use super::diff::{OutputStarts, first_changed_command, first_difference, unified
 use super::mask::Mask;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
-use crate::outcome::{CommandResult, Outcome, Unstable};
-use crate::testbed::{Testbed, Unused};
+use crate::hsms::Unused;
+use crate::runner::Runner;
+use crate::tools::outcome::{CommandResult, Outcome, Unstable};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::words;
@@ -75,9 +76,9 @@ impl Playback {
     ///
     /// The result's text and changes describe the [bare transcript](crate::transcript#an-example). Pass the result to
     /// `Layout::apply_to_file` before you save its text, or quote a line of the file from it.
-    pub(crate) fn of_run(journal: &Journal, evaluation: &mut Evaluation, testbed: &Testbed) -> Self {
+    pub(crate) fn of_run(journal: &Journal, evaluation: &mut Evaluation, runner: &Runner) -> Self {
         let mut log = mem::take(&mut *journal.log());
-        log.unfired.get_or_insert_with(|| testbed.unused());
+        log.unfired.get_or_insert_with(|| runner.clusters.unused());
         evaluation.advance(&log);
         let compared = mem::take(&mut evaluation.compared);
         let output_starts = Some(OutputStarts::of(&log.entries, &compared));
@@ -88,7 +89,7 @@ impl Playback {
         // A wildcard such as `[=kcv-1]` names a value. The wildcards are chosen only after all comparisons, so that a
         // new line can reuse the name that a later line has given to the same value.
         let mut wildcards = Wildcards::new(&evaluation.comparison.bindings, &log.origins.stable());
-        let changes = changes_with_wildcards(&log, compared, &mut wildcards, testbed);
+        let changes = changes_with_wildcards(&log, compared, &mut wildcards, runner);
         let unmatched_outputs =
             UnmatchedOutput::all(&log, &findings, &evaluation.last_matches, &mut wildcards);
 
@@ -103,7 +104,7 @@ impl Playback {
         // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
         let mut playback = Self {
-            unsafe_step: evaluation.unsafe_step(&unplayed, testbed),
+            unsafe_step: evaluation.unsafe_step(&unplayed, runner),
             mask: if is_clean { Mask::default() } else { Mask::of(&text) },
             text,
             unplayed,
@@ -116,7 +117,7 @@ impl Playback {
             played_as: PlayedAs::Program,
             invented_answers: mem::take(&mut evaluation.invented_answers),
             has_new_failure: evaluation.has_new_failure,
-            failed_start: testbed.environment.failed_start.get().cloned(),
+            failed_start: runner.environment.failed_start.get().cloned(),
             findings,
             changes,
             output_starts,
@@ -241,14 +242,14 @@ fn changes_with_wildcards(
     log: &Log,
     compared: Vec<Vec<Change>>,
     wildcards: &mut Wildcards,
-    testbed: &Testbed,
+    runner: &Runner,
 ) -> Vec<Change> {
     let mut all_changes = Vec::new();
     for (entry, changes) in log.entries.iter().zip(compared) {
         if let Entry::Output(output) = entry
             && let Some(command) = output.command.and_then(|index| log.commands.get(index))
         {
-            wildcards.begin(&unstable(&command.result, testbed));
+            wildcards.begin(&unstable(&command.result, runner));
         }
         all_changes.extend(stabilized(changes, wildcards));
     }
@@ -282,11 +283,11 @@ fn ellipsis_explanation(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> 
 }
 
 /// Returns the values in a command's output that may differ in the next run, and so need wildcards.
-fn unstable(result: &CommandResult, testbed: &Testbed) -> Vec<Unstable> {
+fn unstable(result: &CommandResult, runner: &Runner) -> Vec<Unstable> {
     let mut unstable = result.unstable.clone();
     // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles.
     // `cloudhsm-cli` prints a handle as a reference of 16 hex digits, and the older tools print it after a label.
-    if testbed.is_configured() {
+    if runner.clusters.is_configured() {
         for handle in result.new_keys() {
             unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
             unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));

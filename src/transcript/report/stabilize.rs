@@ -3,15 +3,15 @@
 //! Commands report which of their printed values may be random, such as a key check value. Such a value becomes a named
 //! wildcard such as `[=kcv-1]`, which matches the same text wherever it appears. A very short value gets no name.
 //!
-//! A *stable* value needs no wildcard, because its [origin](crate::testbed::Origins) makes the next run print it again.
+//! A *stable* value needs no wildcard, because its [origin](crate::runner::Origins) makes the next run print it again.
 //! A stable value is written out, or written as a digest if it may be secret.
 //!
 //! Printed text that would be read as a comment, a prompt or a wildcard is escaped.
 
 use std::collections::{HashMap, HashSet};
 
-use crate::outcome::Unstable;
-use crate::testbed::is_encoded;
+use crate::runner::is_encoded;
+use crate::tools::outcome::Unstable;
 use crate::transcript::compare::pattern::{ANY, Bindings, ESCAPE, digest_of, literal};
 use crate::transcript::compare::tolerance::random::{SHORTEST_DISTINCT, forms, without_numbers};
 use crate::transcript::compare::tolerance::release::without_release;

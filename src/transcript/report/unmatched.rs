@@ -5,11 +5,11 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::mask::Mask;
 use super::stabilize::Wildcards;
-use crate::outcome::Unstable;
-use crate::plural::counted;
+use crate::tools::outcome::Unstable;
 use crate::transcript::compare::tolerance::random::with_joined_values;
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::journal::{Entry, Log, Output};
+use crate::ui::plural::counted;
 
 /// The most lines that a report shows of one output.
 const MAX_LINES: usize = 100;

@@ -17,12 +17,12 @@ use protocol::user::UserId;
 pub(super) fn inventory(prepared: &PreparedCluster) -> String {
     let mut lines = Vec::new();
     let mut keys = BTreeSet::new();
-    for (server, hsm) in prepared.testbed.snapshots().iter().enumerate() {
+    for (server, hsm) in prepared.runner.clusters.snapshots().iter().enumerate() {
         lines.extend(
             hsm.users().map(|(_, user)| format!("server {server}: {}\n", describe_user(user, prepared))),
         );
         lines.push(format!("server {server}: quorum values {:?}\n", hsm.quorum_values()));
-        let cluster_id = prepared.testbed.site_of(server).id();
+        let cluster_id = prepared.runner.clusters.site_of(server).id();
         // The set merges the replicas of a key. The handle keeps two keys with the same description apart.
         keys.extend(
             hsm.token_keys()

@@ -15,21 +15,22 @@ use std::{fs, io};
 use tempfile::tempdir;
 
 use super::{Options, Rewrite, Translation};
-use crate::testbed::TestbedError;
+use crate::hsms::ClustersError;
+use crate::runner::RunnerError;
 use files::with_scratch;
 use inventory::inventory;
 use preparation::PreparedCluster;
 
 /// The environment variable that redirects all files that `cloudhsm-cli` writes to one directory.
-pub const SCRATCH: &str = "CLOUDHSM_SCRATCH_DIRECTORY";
+pub(crate) const SCRATCH: &str = "CLOUDHSM_SCRATCH_DIRECTORY";
 
 /// An error that prevented the scripts from running.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-#[expect(missing_docs, reason = "the messages say it")]
 pub enum ProofError {
     #[error("setup: {0}")]
-    Testbed(#[from] TestbedError),
+    Runner(#[from] RunnerError),
+    #[error("setup: {0}")]
+    Clusters(#[from] ClustersError),
     #[error("{}", files::os_error_text(.0))]
     Io(#[from] io::Error),
     #[error("cloudhsm-cli must be in the same directory as this program; `cargo build` builds both")]
@@ -41,7 +42,7 @@ type Failure = Option<String>;
 
 /// The result of a check.
 #[derive(Default)]
-pub struct Report {
+pub(crate) struct Report {
     /// The number of old commands that ran, and the number that succeeded.
     pub old: (usize, usize),
     /// The number of new commands that ran, and the number that succeeded.
@@ -100,7 +101,7 @@ pub(super) fn retranslate(mut draft: Translation, options: &Options) -> Result<T
 /// # Errors
 ///
 /// Fails if a cluster does not start, the setup fails, or the shell or `cloudhsm-cli` is missing.
-pub fn check(translation: &Translation, options: &Options) -> Result<Report, ProofError> {
+pub(crate) fn check(translation: &Translation, options: &Options) -> Result<Report, ProofError> {
     let old_cluster = PreparedCluster::new(translation, options)?;
     let new_cluster = PreparedCluster::new(translation, options)?;
     // The scripts would otherwise overwrite the user's real files with keys and signatures from throwaway clusters.

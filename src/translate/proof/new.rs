@@ -11,8 +11,8 @@ use tempfile::NamedTempFile;
 use super::preparation::PreparedCluster;
 use super::{ProofError, SCRATCH};
 use crate::executable;
-use crate::shell::Tool;
-use crate::testbed::Site;
+use crate::hsms::Site;
+use crate::tools::Tool;
 use crate::translate::line::quoted;
 use crate::translate::output::call;
 use crate::translate::source::Session;
@@ -33,7 +33,7 @@ pub(super) fn run(
 
     // A session that copies between servers needs the original cluster and its clone. `None` selects both.
     let site = (!translated.is_cross_cluster).then_some(Site::Original);
-    let config = prepared.testbed.cli_config(site)?.display().to_string();
+    let config = prepared.runner.clusters.cli_config(site)?.display().to_string();
     let path = format!("{}:{}", cli_directory.display(), env::var("PATH").unwrap_or_default());
     let config_variables =
         translation.state.variables.iter().filter(|variable| matches!(variable.origin, Origin::Config(_)));

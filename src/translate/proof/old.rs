@@ -5,18 +5,19 @@ use std::io;
 
 use super::ProofError;
 use super::preparation::PreparedCluster;
-use crate::cmu::Caution;
-use crate::command::PROMPTED;
-use crate::command_log::is_masked;
-use crate::console::{EchoedBy, Script};
-use crate::outcome::Outcome;
-use crate::shell::{self, Shell, Tool};
-use crate::testbed::{SessionOptions, Site};
+use crate::hsms::Site;
+use crate::runner;
+use crate::runner::SessionOptions;
+use crate::tools::cmu::Caution;
+use crate::tools::command_log::is_masked;
+use crate::tools::grammar::PROMPTED;
+use crate::tools::outcome::Outcome;
+use crate::tools::{self, Tool};
 use crate::translate::source::{Command, Session};
 use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
-use protocol::user::FIRST_PASSWORD;
-use protocol::user::UserId;
+use crate::ui::{EchoedBy, Script};
+use protocol::user::{FIRST_PASSWORD, UserId};
 
 /// The result of running one command.
 pub(super) struct Run {
@@ -56,14 +57,14 @@ fn run_session(
 
     // `shell` is the command loop of the tool. Once the tool has quit, `shell` is `None`, and the remaining commands do
     // not run.
-    let run_commands = |mut shell: Option<&mut dyn Shell>| {
+    let run_commands = |mut shell: Option<&mut dyn tools::Session>| {
         let mut run_next = |step: &Step| {
-            let hsms = prepared.testbed.snapshots();
+            let hsms = prepared.runner.clusters.snapshots();
             // If the test cluster lacks the server, `server N` has failed, and the tool is not in server mode.
             let hsm = step.server.and_then(|server| hsms.get(server)).or(hsms.first())?;
             let users =
                 hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
-            let result = shell::next_result(*shell.as_mut()?)?;
+            let result = runner::next_result(*shell.as_mut()?)?;
             let outcome = result.outcome;
             if outcome == Outcome::Quit {
                 shell.take()?.say_goodbye();
@@ -87,7 +88,7 @@ fn run_session(
 
     // A session that copies between servers needs the original cluster and its clone. `None` selects both.
     let site = (!translated.is_cross_cluster).then_some(Site::Original);
-    Ok(prepared.testbed.session(
+    Ok(prepared.runner.session(
         (session.tool, site),
         &mut console,
         SessionOptions { caution, ..SessionOptions::default() },
@@ -113,7 +114,7 @@ fn typed_lines(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCl
             let removed = if is_flag {
                 // `-env NAME` or `-file PATH`
                 at..=at.saturating_add(1)
-            } else if tool == Tool::Keys {
+            } else if tool == Tool::Kmu {
                 // `-p ****`
                 at.saturating_sub(1)..=at
             } else {

@@ -9,8 +9,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use super::ProofError;
-use crate::dev::TypeArguments;
-use crate::testbed::Testbed;
+use crate::hsms::dev::TypeArguments;
+use crate::runner::Runner;
 use crate::translate::line::quoted;
 use crate::translate::state::Origin;
 use crate::translate::users::User;
@@ -25,7 +25,7 @@ const LAST_HANDLE: u32 = 50;
 
 /// A development cluster that is ready for the scripts.
 pub(super) struct PreparedCluster {
-    pub(super) testbed: Testbed,
+    pub(super) runner: Runner,
     /// The values of the variables of the old scripts and of their translation, by name.
     pub(super) values: BTreeMap<String, String>,
     /// Each password that the scripts name, with its user.
@@ -56,10 +56,10 @@ fn activates_cluster(translation: &Translation) -> bool {
 
 impl PreparedCluster {
     pub(super) fn new(translation: &Translation, options: &Options) -> Result<Self, ProofError> {
-        let testbed = Testbed::for_programs(TypeArguments::default(), options.nodes, Arc::default())?;
+        let runner = Runner::for_programs(TypeArguments::default(), options.nodes, Arc::default())?;
         let setup = setup(translation, options);
-        setup.iter().try_for_each(|setup| testbed.set_up(setup))?;
-        let mut prepared = Self { testbed, values: BTreeMap::new(), passwords: Vec::new() };
+        setup.iter().try_for_each(|setup| runner.set_up(setup))?;
+        let mut prepared = Self { runner, values: BTreeMap::new(), passwords: Vec::new() };
         prepared.choose_values(translation);
         if setup.is_none() && !activates_cluster(translation) {
             prepared.create_users(translation, options.nodes)?;
@@ -92,7 +92,7 @@ impl PreparedCluster {
             let value = match &variable.origin {
                 Origin::Password(_, value) => value.as_ref().map(|value| value.expose().to_owned()),
                 Origin::File(path) => files::read_line(path, 0).ok().map(|(line, _)| line.to_string()),
-                Origin::Cluster(server) => Some(self.testbed.site_of(*server).id().to_owned()),
+                Origin::Cluster(server) => Some(self.runner.clusters.site_of(*server).id().to_owned()),
                 Origin::Config(_) => None,
             };
             self.values.extend(value.map(|value| (variable.name.clone(), value)));
@@ -121,7 +121,7 @@ impl PreparedCluster {
 
         // The variable for an existing user's password gets the password from the setup.
         for ((user_type, name), password) in &state.assumed_users {
-            let known = self.testbed.password_of(*user_type, &self.expand(name));
+            let known = self.runner.password_of(*user_type, &self.expand(name));
             for (variable, known) in password.iter().flat_map(|item| expansions(item)).zip(known) {
                 self.values.entry(variable.name.to_owned()).or_insert_with(|| known.expose().to_owned());
             }
@@ -178,9 +178,9 @@ impl PreparedCluster {
 
         // Errors are ignored. A user who cannot be created is missing for both the old and the new script, whose
         // commands then report that.
-        lines.iter().for_each(|line| drop(self.testbed.set_up(line)));
+        lines.iter().for_each(|line| drop(self.runner.set_up(line)));
         // Any setup activates the cluster. Run an empty one, in case there were no lines.
-        Ok(self.testbed.set_up("")?)
+        Ok(self.runner.set_up("")?)
     }
 
     /// Creates AES keys with the low handles that the scripts use, each owned by the CU who uses it.
@@ -195,7 +195,7 @@ impl PreparedCluster {
             translation.state.assumed_keys.iter().filter_map(handle_and_owner).collect();
         for handle in FIRST_INDEX..=owners.keys().last().copied().unwrap_or_default() {
             let credentials =
-                |name: &str| Some((name.to_owned(), self.testbed.password_of(UserType::Cu, name)?));
+                |name: &str| Some((name.to_owned(), self.runner.password_of(UserType::Cu, name)?));
             let owner = owners
                 .get(&handle)
                 .and_then(|name| credentials(name.as_ref()?))
@@ -206,7 +206,7 @@ impl PreparedCluster {
                 quoted(password.expose())
             );
             // Key type 31 is AES.
-            self.testbed.set_up(&format!("{login}\ngenSymKey -t 31 -s 32 -l prepared_{handle}"))?;
+            self.runner.set_up(&format!("{login}\ngenSymKey -t 31 -s 32 -l prepared_{handle}"))?;
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! In `$ cloudhsm_mgmt_util --timeout 5 staging.cfg < users.txt`, the configuration file is `staging.cfg`.
 
 use super::Session;
-use crate::shell::{Tool, takes_value};
+use crate::tools::{Tool, takes_value};
 
 /// The spellings of the variable in which `hsmd exec` names its test cluster's configuration. A translation takes that
 /// cluster for the user's default cluster.

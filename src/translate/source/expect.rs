@@ -9,7 +9,7 @@ use std::str::Chars;
 
 use super::command_line::session_with;
 use super::{MAX_VALUE, Session, Source, USE_COMMAND_LOG, numbered};
-use crate::shell::Tool;
+use crate::tools::Tool;
 use crate::transcript::line::PROMPTS;
 use crate::translate::variable::{MARKS, expansions, is_identifier, is_name_character, marker};
 

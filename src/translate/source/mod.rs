@@ -15,10 +15,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::variable::MARKS;
-use crate::cmu::is_answer;
-use crate::command::PROMPTED;
-use crate::shell::Tool;
-use crate::testbed::Directive;
+use crate::runner::Directive;
+use crate::tools::Tool;
+use crate::tools::cmu::is_answer;
+use crate::tools::grammar::PROMPTED;
 use crate::transcript::line::command;
 use protocol::user::{UserId, UserType};
 
@@ -232,7 +232,7 @@ impl Source {
             || self.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
         match Directive::in_line(line) {
             None => return false,
-            Some(Directive::Tool(tool @ (Tool::Console | Tool::Keys), None)) => {
+            Some(Directive::Tool(tool @ (Tool::Cmu | Tool::Kmu), None)) => {
                 // The next tool stays on the same cluster.
                 let config = self.sessions.last().and_then(|session| session.config.clone());
                 self.sessions.push(Session::new(tool, config.as_deref()));
@@ -260,7 +260,7 @@ impl Session {
     /// Returns whether the last command ends the tool.
     fn has_ended(&self) -> bool {
         let last = self.commands.last().and_then(|command| self.tool.command(&command.line));
-        last == Some(if self.tool == Tool::Keys { "exit" } else { "quit" })
+        last == Some(if self.tool == Tool::Kmu { "exit" } else { "quit" })
     }
 
     /// Consumes the next line of input as the tool would: as the answer to a prompt of the last command, or else as a
@@ -276,7 +276,7 @@ impl Session {
             Some(last) if last.inputs.len() < last.input_count(tool) => {
                 last.inputs.extend((!line.is_empty()).then(|| line.to_owned()));
             }
-            Some(last) if tool == Tool::Console && is_answer(line) => {
+            Some(last) if tool == Tool::Cmu && is_answer(line) => {
                 last.answers.push(line.trim().to_owned());
             }
             _ => self.commands.push(Command {
@@ -299,7 +299,7 @@ impl Command {
         let is_prompted = self.line.split_ascii_whitespace().any(|word| word == PROMPTED);
         match tool.command(&self.line) {
             // `key_mgmt_util` prompts for the attribute's value.
-            Some("setAttribute") if tool == Tool::Keys => 1,
+            Some("setAttribute") if tool == Tool::Kmu => 1,
             Some("loginHSM") if is_prompted => 1,
             // A new password is typed twice.
             _ if is_prompted => 2,

@@ -3,8 +3,8 @@
 
 use super::command_line::session_started_by;
 use super::{Command, ListedUser, RECONFIGURED, Session, Source, numbered};
-use crate::command_log::{OVERLAP, PARTIAL, handles};
-use crate::shell::Tool;
+use crate::tools::Tool;
+use crate::tools::command_log::{OVERLAP, PARTIAL, handles};
 use crate::transcript::line::{answer, command, is_password_prompt, tool_of};
 use protocol::user::{UserId, UserType, is_name};
 
@@ -106,7 +106,7 @@ impl OutputReader {
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
         if let Some((prompt, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
             let typed = typed.strip_prefix(' ').unwrap_or(typed);
-            if !is_password_prompt(prompt) && tool == Tool::Console {
+            if !is_password_prompt(prompt) && tool == Tool::Cmu {
                 command.answers.push(typed.trim().to_owned());
             } else if !typed.is_empty() {
                 command.inputs.fill(typed.to_owned());

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::{env, fs};
 
-use cloudhsm::transcript::with_wildcards;
+use cloudhsm::internal::transcript::with_wildcards;
 use tempfile::tempdir;
 use testutils::cluster::Cluster;
 

@@ -107,7 +107,7 @@ fn cluster_with_room_for_two_keys() -> Cluster {
         let handles = (2 * HANDLES_PER_NODE..).map(KeyHandle).take(MAX_KEYS - 3);
         let copies = handles.map(|handle| OfferedKey { handle, ..original.clone() });
         let mut events = hsm.replicate_keys(copies.collect(), 0).events;
-        events.retain(|event| matches!(event, Event::KeyFollowed { .. }));
+        events.retain(|event| matches!(event, Event::KeyReplicated { .. }));
         store.commit(&[&events]).unwrap();
     }
     cluster.set_replication_interval(Some(1));

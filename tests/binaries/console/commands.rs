@@ -1,6 +1,6 @@
 //! `cloudhsm_mgmt_util commands` prints the console's help without starting a session.
 
-use cloudhsm::cmu::COMMANDS;
+use cloudhsm::internal::cmu::COMMANDS;
 use testutils::environment::clean_command;
 use testutils::process::{PROMPT, console, run};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use cloudhsm::cmu::COMMANDS;
+use cloudhsm::internal::cmu::COMMANDS;
 use testutils::process::{Exited, console, run};
 
 use crate::hints::followed_hints::shell;

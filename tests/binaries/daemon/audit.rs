@@ -141,8 +141,8 @@ fn records_can_be_printed_as_json_lines() {
         json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((&records[0]["command"], &records[0]["sequence"]), (&"CN_INIT_TOKEN".into(), &0.into()));
     let record = records.iter().find(|record| record["user"] == "mallory").unwrap();
-    assert_eq!(record["strangers"]["count"], 1);
-    assert!(record["strangers"]["from"][0].as_str().unwrap().starts_with("127."), "{record}");
+    assert_eq!(record["unauthenticated"]["count"], 1);
+    assert!(record["unauthenticated"]["from"][0].as_str().unwrap().starts_with("127."), "{record}");
     assert!(record["result"].as_str().unwrap().contains("This user doesn't exist"));
 }
 

@@ -108,7 +108,7 @@ fn a_certificate_from_another_ca_or_for_another_key_is_refused() {
 fn an_hsm_that_requires_client_certificates_accepts_only_its_ca() {
     assert_installed("openssl");
     let cluster = Cluster::new(1);
-    for name in ["clients", "strangers"] {
+    for name in ["clients", "unauthenticated"] {
         create_ca(&cluster.path(""), name, "rsa:2048");
         create_client_certificate(&cluster.path(""), name);
     }
@@ -121,7 +121,7 @@ fn an_hsm_that_requires_client_certificates_accepts_only_its_ca() {
     let without = cluster.play("listUsers\n").with_code(3).stdout;
     let reason = "failed:the server refused the client certificate (CertificateRequired)\n";
     assert!(without.contains(reason), "{without}");
-    for (name, code) in [("strangers", 3), ("clients", 0)] {
+    for (name, code) in [("unauthenticated", 3), ("clients", 0)] {
         cluster.configure("certificate", utf8(&cluster.path(&format!("{name}-client.crt"))));
         cluster.configure("pkey", utf8(&cluster.path(&format!("{name}-client.key"))));
         let session = cluster.play("listUsers\n").with_code(code);
@@ -133,7 +133,7 @@ fn an_hsm_that_requires_client_certificates_accepts_only_its_ca() {
         );
         assert_eq!(listed_users(&session.stdout).len(), usize::from(code == 0));
     }
-    cluster.configure("pkey", utf8(&cluster.path("strangers-client.key")));
+    cluster.configure("pkey", utf8(&cluster.path("unauthenticated-client.key")));
     let mismatch = cluster.play("listUsers\n").with_code(3).stdout;
     let reason =
         "the configured client certificate cannot be used: the private key is not the certificate's\n";

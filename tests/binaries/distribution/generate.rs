@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use cloudhsm::{cmu, kmu};
+use cloudhsm::internal::{cmu, kmu};
 use testutils::environment::clean_command;
 use testutils::process::{cli, client, configure, console, hsmd, kmu, run, utf8};
 

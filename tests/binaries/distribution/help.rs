@@ -86,7 +86,7 @@ fn the_help_has_the_terms_and_defaults_of_the_manual() {
 
 #[test]
 fn each_option_of_a_session_has_a_heading() {
-    let console = cloudhsm::programs::cloudhsm_mgmt_util::command();
+    let console = cloudhsm::internal::programs::cloudhsm_mgmt_util::command();
     let others = console.get_arguments().filter(|option| option.get_help_heading().is_none());
     assert_eq!(others.map(|option| option.get_id().as_str()).collect::<Vec<_>>(), ["config", "generate"]);
 }

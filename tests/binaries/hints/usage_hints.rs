@@ -26,8 +26,10 @@ fn a_newcomer_generates_a_key_without_losing_the_cluster() {
         assert!(play(&lines.join("\n")).with_code(0).stdout.contains("mine"));
     }
 
-    for name in
-        cloudhsm::kmu::COMMANDS.iter().map(|command| command.name).filter(|name| name.starts_with("ge"))
+    for name in cloudhsm::internal::kmu::COMMANDS
+        .iter()
+        .map(|command| command.name)
+        .filter(|name| name.starts_with("ge"))
     {
         let generates = name.starts_with("gen") && name != "genPBEKey";
         assert_eq!(play(name).stderr.contains("#! setup"), generates, "{name}");
@@ -170,7 +172,7 @@ fn help_for_a_heading_lists_its_group_and_then_the_other_matches() {
         let rows = output.lines().filter(|line| line.starts_with("    "));
         rows.map(|row| row.split_whitespace().next().unwrap().to_owned()).collect()
     };
-    for group in cloudhsm::cmu::COMMANDS.groups {
+    for group in cloudhsm::internal::cmu::COMMANDS.groups {
         let names: Vec<String> = group.commands.iter().map(|command| command.name.to_owned()).collect();
         for word in [group.title, &group.title.to_lowercase()] {
             let found = listed(word);

@@ -1,7 +1,7 @@
 //! Hints about the user whom a command names.
 
-use cloudhsm::cmu::COMMANDS;
-use cloudhsm::command::Kind;
+use cloudhsm::internal::cmu::COMMANDS;
+use cloudhsm::internal::grammar::Kind;
 use testutils::process::{Exited, console, run};
 
 const START: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin officer123\n\
@@ -13,7 +13,7 @@ fn play(lines: &str) -> Exited {
 
 #[test]
 fn every_command_that_starts_with_a_user_type_says_when_that_is_missing() {
-    let starts_with_type = |first: &cloudhsm::command::Argument| first.kind == Kind::UserType;
+    let starts_with_type = |first: &cloudhsm::internal::grammar::Argument| first.kind == Kind::UserType;
     let commands: Vec<_> =
         COMMANDS.iter().filter(|command| command.arguments.first().is_some_and(starts_with_type)).collect();
     let lines = |words: &str| {

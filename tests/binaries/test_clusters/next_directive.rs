@@ -5,7 +5,7 @@ use std::path::Path;
 
 use client::ops::KeyValue;
 use client::{Client, Settings};
-use cloudhsm::testbed::{ClusterPlan, Preparation, Testbed};
+use cloudhsm::internal::runner::{ClusterPlan, Preparation, Runner, Tool};
 use protocol::flags::Flags;
 use protocol::key::{KeyTemplate, KeyType, Lifetime};
 use testutils::cluster::{Cluster, listed_users};
@@ -244,9 +244,9 @@ fn an_application_under_hsmd_exec_finds_and_creates_keys_with_chosen_handles() {
 #[test]
 fn an_export_takes_no_chosen_handle() {
     let plan = ClusterPlan { nodes: Some(2), ..ClusterPlan::default() };
-    let testbed = Testbed::start(plan, &Preparation::default()).unwrap();
-    testbed.set_up(&format!("{ALICE}#! next key 500 600\n")).unwrap();
-    let client = Client::new(Settings::of_all(testbed.dev().unwrap().dials.clone()));
+    let runner = Runner::start(plan, &Preparation::default()).unwrap();
+    runner.set_up(&format!("{ALICE}#! next key 500 600\n")).unwrap();
+    let client = Client::new(Settings::of_all(runner.dials(Tool::Cmu, None).unwrap()));
     client.log_in("alice", "crypto123").unwrap();
     let import = || {
         let [label, id] = [String::new(), String::new()];

@@ -14,7 +14,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-use cloudhsm::{cmu, kmu};
+use cloudhsm::internal::{cmu, kmu};
 use tempfile::TempDir;
 use testutils::environment::clean_command;
 use testutils::process::{Exited, console, hsmd, run};

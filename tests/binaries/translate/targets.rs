@@ -1,6 +1,6 @@
 //! A translation addresses the user and the cluster that the old script did.
 
-use cloudhsm::programs::cloudhsm_mgmt_util;
+use cloudhsm::internal::programs::cloudhsm_mgmt_util;
 
 use super::Case;
 

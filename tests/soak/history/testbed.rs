@@ -105,7 +105,7 @@ impl Testbed {
 
     /// Returns a client that has the addresses of all HSMs.
     pub(super) fn actor(&self, random: SeededRandom, user_type: UserType, name: &str) -> Actor {
-        let mut paths: Vec<_> = self.targets.iter().map(|target| Arc::new(Path::to(*target))).collect();
+        let paths: Vec<_> = self.targets.iter().map(|target| Arc::new(Path::to(*target))).collect();
         let dial = |(dial, path): (&Dial, &Arc<Path>)| Dial {
             address: Address::Socket(path.address),
             ..dial.clone()

@@ -188,7 +188,7 @@ fn unpad(mut block: Vec<u8>) -> Option<Vec<u8>> {
 mod tests {
     use std::cell::RefCell;
 
-    use super::{BlockCipher, CipherMechanism, Direction, Error, MAX_DATA, MAX_MORE_DATA, Padding, Position};
+    use super::{BlockCipher, CipherMechanism, Direction, MAX_DATA, MAX_MORE_DATA, Padding};
 
     const ECB: CipherMechanism = CipherMechanism::AesEcb;
     const CBC: CipherMechanism = CipherMechanism::AesCbc([0; 16]);

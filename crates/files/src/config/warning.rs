@@ -14,8 +14,7 @@ pub struct Warning {
     /// The column in characters, starting at 1.
     pub column: usize,
     /// The kind of problem.
-    #[doc(alias = "kind")]
-    pub oddity: WarningKind,
+    pub kind: WarningKind,
     /// The number of further occurrences.
     pub repeated: usize,
 }
@@ -78,8 +77,8 @@ impl WarningKind {
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { path, line, column, oddity, repeated } = self;
-        write!(f, "{}: line {line}, column {column}: {oddity}", path.display())?;
+        let Self { path, line, column, kind, repeated } = self;
+        write!(f, "{}: line {line}, column {column}: {kind}", path.display())?;
         match repeated {
             0 => Ok(()),
             more => write!(f, " ({} in all)", more.saturating_add(1)),

@@ -85,7 +85,7 @@ impl Facts<'_> {
     /// Returns the attributes of the keys that the events add, under handles that the HSM does not have yet.
     fn new_keys(&self) -> impl Iterator<Item = &Attributes> {
         self.events.iter().filter_map(|event| match event {
-            Event::KeyCreated { handle, key, .. } | Event::KeyFollowed { handle, key: Some(key), .. } => {
+            Event::KeyCreated { handle, key, .. } | Event::KeyReplicated { handle, key: Some(key), .. } => {
                 self.key(*handle).is_none().then_some(&key.attributes)
             }
             _ => None,

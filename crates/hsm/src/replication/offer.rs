@@ -149,7 +149,7 @@ impl Hsm {
 
             let past = self.histories.get(handle).map_or_else(|| past.clone(), |own| past.joined(own));
             taken.push(handle);
-            events.push(Event::KeyFollowed { handle, key, past });
+            events.push(Event::KeyReplicated { handle, key, past });
             let unknown_operation = performed.filter(|performed| {
                 self.committed.get(performed.id).is_none() && seen_operations.insert(performed.id)
             });

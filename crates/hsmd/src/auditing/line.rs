@@ -37,7 +37,7 @@ struct Line {
     public_key: Option<u32>,
     /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    strangers: Option<UnauthenticatedCommands>,
+    unauthenticated: Option<UnauthenticatedCommands>,
     /// The hash of the previous record, in hexadecimal.
     previous: String,
 }
@@ -88,7 +88,7 @@ fn line_of(record: &AuditRecord) -> Line {
         key: record.key.map(|key| key.0),
         private_key,
         public_key,
-        strangers: record.tally.clone().map(|CommandCount { count, addresses, others }| {
+        unauthenticated: record.tally.clone().map(|CommandCount { count, addresses, others }| {
             UnauthenticatedCommands { count, from: addresses, others }
         }),
         previous: HEXLOWER.encode(&record.previous),
@@ -107,7 +107,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         code => Some(*Refusal::ALL.iter().find(|refusal| refusal.code() == code)?),
     };
     let user = line.user_type.zip(line.user).map(|(user_type, name)| (UserType::parse(&user_type), name));
-    let tally = line.strangers.map(|UnauthenticatedCommands { count, from, others }| CommandCount {
+    let tally = line.unauthenticated.map(|UnauthenticatedCommands { count, from, others }| CommandCount {
         count,
         addresses: from,
         others,

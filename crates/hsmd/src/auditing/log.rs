@@ -36,7 +36,7 @@ enum Source {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum LogError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error("{directory}: {1}", directory = .0.display())]

@@ -45,7 +45,7 @@ pub fn compute(vault: &Vault, computation: &Computation) -> Result<ComputationOu
         Computation::Import { value, class, key_type } => {
             new_key(vault, keys::of_class(*class, *key_type, value.expose()).map_err(|_| NOT_UNWRAPPED)?)
         }
-        Computation::TakeInPublic(PublicKeyInfo(key)) => {
+        Computation::ImportPublic(PublicKeyInfo(key)) => {
             new_key(vault, keys::public(key).map_err(|_| Refusal::InvalidInput)?)
         }
         Computation::ReadPublic(key) => Ok(ComputationOutput::Bytes(open(vault, key)?.to_vec())),
@@ -105,7 +105,7 @@ pub(super) fn is_quick(computation: &Computation) -> bool {
             mechanism.key_type() == KeyType::Aes && *class == KeyClass::Secret
         }
         Computation::Import { class, .. } => *class == KeyClass::Secret,
-        Computation::TakeInPublic(_) | Computation::Derive { .. } => false,
+        Computation::ImportPublic(_) | Computation::Derive { .. } => false,
     }
 }
 

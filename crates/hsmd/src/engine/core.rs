@@ -213,7 +213,7 @@ impl Core {
         // A violation is a request that this HSM executes although a cluster at AWS would reject it.
         self.published.count_violations(hsm, &attempt, &decision);
 
-        let Decision { verdict, mut events, by_stranger: unauthenticated_command } = decision;
+        let Decision { verdict, mut events, unauthenticated: unauthenticated_command } = decision;
         if let (Some(command), Some(address)) =
             (unauthenticated_command, self.open_sessions.get(&attempt.caller))
         {
@@ -392,7 +392,7 @@ impl Core {
         let changes = match (&self.recovery, &self.published.certificates.owner) {
             (Some(_), _) => WriteState::StoreFailed,
             (None, None) => WriteState::NotInitialized,
-            (None, Some(_)) => WriteState::Taken,
+            (None, Some(_)) => WriteState::Writable,
         };
         Status { changes, totals: self.hsm.totals(), counters: self.counters }
     }

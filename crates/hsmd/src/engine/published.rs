@@ -110,7 +110,7 @@ impl PublishedState {
         let decision =
             hsm.decide(&attempt.request, attempt.round, attempt.caller, &self.env(members, attempt));
         // Only the core can apply events, or count the request of an unauthenticated client for the audit log.
-        if !decision.events.is_empty() || decision.by_stranger.is_some() {
+        if !decision.events.is_empty() || decision.unauthenticated.is_some() {
             return None;
         }
         self.count_violations(hsm, attempt, &decision);

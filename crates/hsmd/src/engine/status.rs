@@ -16,8 +16,7 @@ pub struct Status {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriteState {
     /// Changes are accepted.
-    #[doc(alias = "Writable")]
-    Taken,
+    Writable,
     /// The cluster is not initialized: only public requests are served.
     NotInitialized,
     /// The store has failed, as on a full disk, and is tried again before each change.

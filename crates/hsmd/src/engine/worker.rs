@@ -76,7 +76,7 @@ impl Worker {
             | Work::Unmask(_)
             | Work::MaskAll(_)
             | Work::UnmaskAll(_)
-            | Work::Print(_)
+            | Work::Fingerprint(_)
             | Work::Random
             | Work::Compute(_)
             | Work::Attest(_) => (None, Some(permit(&self.permits).await?)),
@@ -139,7 +139,7 @@ impl Worker {
             Work::UnmaskAll(objects) => Some(WorkOutput::UnmaskedAll(
                 objects.iter().map(|object| self.vault.unmask(object)).collect(),
             )),
-            Work::Print(hashes) => {
+            Work::Fingerprint(hashes) => {
                 let fingerprints = hashes.iter().map(|hash| self.vault.password_fingerprints(hash)).collect();
                 Some(WorkOutput::Printed { of: hashes, family: self.vault.family(), prints: fingerprints })
             }

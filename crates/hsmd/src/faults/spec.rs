@@ -25,7 +25,7 @@ pub struct FaultSpec {
 pub enum FaultKind {
     /// Changes how new connections are handled: `server 1 refuses`, `stalls`, `is no HSM`, `has another key`,
     /// `is back`.
-    Door(ConnectionFault),
+    Connection(ConnectionFault),
     /// Serves this many requests, then injects the [`Fault`]: `server 1 dies after 2`.
     Fault(usize, Fault),
     /// Closes all connections: `server 1 restarts`.
@@ -110,7 +110,7 @@ fn parse_kind(words: &[&str]) -> Option<FaultKind> {
         [words @ .., "after", calls] => {
             FaultKind::Fault(calls.parse().ok()?, Fault::parse(&words.join(" "))?)
         }
-        words => FaultKind::Door(ConnectionFault::parse(&words.join(" "))?),
+        words => FaultKind::Connection(ConnectionFault::parse(&words.join(" "))?),
     })
 }
 
@@ -174,9 +174,9 @@ mod tests {
         for (text, server, what) in [
             ("server 1 dies after 2", Some(1), FaultKind::Fault(2, Fault::Dies)),
             ("server 0 stalls after 0", Some(0), FaultKind::Fault(0, Fault::Stalls)),
-            ("server 0 stalls", Some(0), FaultKind::Door(ConnectionFault::StallsInHandshake)),
+            ("server 0 stalls", Some(0), FaultKind::Connection(ConnectionFault::StallsInHandshake)),
             ("server 2 loses an answer after 1", Some(2), FaultKind::Fault(1, Fault::ClosesAfter)),
-            ("server 1 is back", Some(1), FaultKind::Door(ConnectionFault::Open)),
+            ("server 1 is back", Some(1), FaultKind::Connection(ConnectionFault::Open)),
             ("server 1 restarts", Some(1), FaultKind::Restarts),
             (
                 "server 1 lacks CU alice",

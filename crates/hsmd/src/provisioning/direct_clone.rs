@@ -82,7 +82,7 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let backup = donor::any(&hsms).map_err(|error| match error {
         // The donor's own message advises `--member`, which only the commands for members have.
         DonorError::UsersDiffer(one, other) => CloneError::UsersDiffer(one, other),
-        DonorError::Folder(_) | DonorError::Backup(_) | DonorError::OtherCluster(_) => {
+        DonorError::Directory(_) | DonorError::Backup(_) | DonorError::OtherCluster(_) => {
             CloneError::Donor(error)
         }
     })?;

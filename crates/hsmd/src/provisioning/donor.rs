@@ -15,7 +15,7 @@ use crate::storage::directory::{CSR, DirectoryError, read_cluster_name};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum DonorError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error(transparent)]
     Backup(#[from] BackupError),
     #[error("{}: this HSM belongs to another cluster", .0.display())]

@@ -98,7 +98,7 @@ pub fn set_cluster_name(directory: &Path, name: &[u8]) -> Result<(), WriteError>
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum MembersError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error(transparent)]
     Write(#[from] WriteError),
 }

@@ -25,7 +25,7 @@ use files::{ReadError, unreadable};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RejoinError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error(transparent)]
     Donor(#[from] DonorError),
     #[error(transparent)]

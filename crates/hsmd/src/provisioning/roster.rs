@@ -68,7 +68,7 @@ pub struct MembershipChange {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RosterError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error(transparent)]
     Donor(#[from] DonorError),
     #[error(transparent)]

@@ -16,7 +16,7 @@ use protocol::Refusal;
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum UnlockError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error("{directory}: {text}", directory = .0.display(), text = .1.text())]

@@ -28,7 +28,7 @@ use wire::pem_file::{PemError, load_only};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum ZeroizeError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{}: this HSM is running; stop it before you zeroize it", .0.display())]
     Running(PathBuf),
     #[error(transparent)]

@@ -59,8 +59,7 @@ pub struct Replica {
     pub worker: Worker,
     pub limits: Limits,
     /// The HSM's replication state.
-    #[doc(alias = "replication")]
-    pub part: Arc<Replication>,
+    pub replication: Arc<Replication>,
 }
 
 /// An HSM's replication state, which outlasts changes of the cluster's members.

@@ -30,7 +30,7 @@ const MAX_LOGGED_KEYS: usize = 8;
 /// Runs exchanges with the other members until the future is dropped. Starts over whenever the members or the cluster's
 /// name change.
 pub(crate) async fn replicate(replica: Replica) {
-    let replication = &replica.part;
+    let replication = &replica.replication;
     loop {
         let group = replication.peer_group();
         let running = async {

@@ -45,7 +45,7 @@ async fn authenticate(
     replica: &Replica,
     proof: Proof,
 ) -> (ProofResponse, Option<AuthenticatedPeer>) {
-    let Some(group) = replica.part.peer_group() else { return (Err(PeerRejectedError::Off), None) };
+    let Some(group) = replica.replication.peer_group() else { return (Err(PeerRejectedError::Off), None) };
     let (_, tls) = frames.get_mut().get_ref();
     let exporter = tls.export_keying_material([0; 32], EXPORTER, None);
     if !exporter.is_ok_and(|exporter| group.membership.accepts(&proof, &exporter)) {
@@ -62,7 +62,7 @@ pub(crate) async fn serve_peer(
     replica: &Replica,
     AuthenticatedPeer(info): AuthenticatedPeer,
 ) -> io::Result<()> {
-    let Some(group) = replica.part.peer_group() else { return Ok(()) };
+    let Some(group) = replica.replication.peer_group() else { return Ok(()) };
     loop {
         let frame = match timeout(replica.limits.call, frames.next()).await {
             Ok(Some(Ok(frame))) => frame,

@@ -54,7 +54,7 @@ pub(crate) async fn execute(hsm: &Weak<Shared>, request: FaultRequest) -> Result
         let id = if fault.counts_requests() { gate.remember(spec, id) } else { id };
         match fault {
             FaultKind::Condition(condition) => gate.set_condition(condition, id).await,
-            FaultKind::Door(fault) => {
+            FaultKind::Connection(fault) => {
                 gate.set_connection_fault(fault, id).await.map_err(|error| error.to_string())?;
             }
             FaultKind::Fault(requests, fault) => gate.fail_after(requests, fault, id),

@@ -59,8 +59,8 @@ impl Probe {
         let status = timeout(TIMEOUT, shared.engine.status()).await.ok().flatten();
         let free_connections = shared.connections.available_permits();
         let connections = shared.max_connections.saturating_sub(free_connections);
-        let unauthenticated = &shared.strangers;
-        let replication_stats = shared.part.peer_group().map(|group| group.peers().stats());
+        let unauthenticated = &shared.unauthenticated;
+        let replication_stats = shared.replication.peer_group().map(|group| group.peers().stats());
         ProbeReport {
             hsm_id,
             connections,

@@ -71,7 +71,7 @@ pub struct StartOptions {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum RunError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error(transparent)]
     Cost(#[from] HashCostError),
     #[error(transparent)]
@@ -182,13 +182,13 @@ impl RunningHsm {
             limits: Limits::default(),
             connections: Arc::new(Semaphore::new(max_connections)),
             max_connections,
-            strangers: Arc::new(UnauthenticatedConnections::new(without_login)),
+            unauthenticated: Arc::new(UnauthenticatedConnections::new(without_login)),
             without_login: Duration::from_secs(without_login.seconds.into()),
             max_idle: max_idle_seconds.map(|seconds| Duration::from_secs(seconds.into())),
-            troubles: Throttle::default(),
+            error_log_throttle: Throttle::default(),
             requests: Requests::default(),
             gate,
-            part: Arc::new(replication),
+            replication: Arc::new(replication),
         });
 
         let weak = Arc::downgrade(&shared);
@@ -236,7 +236,7 @@ impl RunningHsm {
     /// the same name form one cluster.
     pub fn start_replication_in(&self, cluster: &str) {
         if let Some(shared) = self.shared.upgrade() {
-            shared.part.set_name(cluster);
+            shared.replication.set_name(cluster);
         }
         self.start_replication();
     }
@@ -244,7 +244,7 @@ impl RunningHsm {
     /// Replaces the list of members that the HSM replicates from.
     pub fn set_members(&self, members: &[Member]) {
         if let Some(shared) = self.shared.upgrade() {
-            shared.part.set_members(members);
+            shared.replication.set_members(members);
         }
     }
 

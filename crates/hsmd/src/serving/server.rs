@@ -78,7 +78,7 @@ async fn accept_all(mut listener: Listener, shared: Arc<Shared>, stop: Cancellat
             permit = acquire_permit(&shared, &warning_throttle) => permit,
             () = stop.cancelled() => break,
         };
-        let tracked = shared.strangers.admit(client.ip());
+        let tracked = shared.unauthenticated.admit(client.ip());
         let admission = shared.gate.admit();
 
         let shared = Arc::clone(&shared);
@@ -112,7 +112,7 @@ async fn acquire_permit(shared: &Shared, warning_throttle: &Throttle) -> Option<
         match permits.try_acquire_owned() {
             Ok(permit) => return Some(permit),
             Err(TryAcquireError::NoPermits) => {
-                if shared.strangers.evict_one() {
+                if shared.unauthenticated.evict_one() {
                     has_evicted = true;
                 }
             }
@@ -222,7 +222,7 @@ async fn handshake(tcp: TcpStream, tracked: &TrackedConnection, tls: &TlsAccepto
 /// Logs a client's error, subject to rate limiting. `log` receives the number of lines that were suppressed
 /// since the last logged line, or `None` if there were none. The log shows that number as the field `more`.
 fn report(shared: &Shared, log: impl FnOnce(Option<u64>)) {
-    if let Some(suppressed) = shared.troubles.take() {
+    if let Some(suppressed) = shared.error_log_throttle.take() {
         log(suppressed.get());
     }
 }

@@ -177,7 +177,7 @@ async fn exchange_hello(
         return Err(SessionError::Version(version));
     }
 
-    let cluster = (shared.engine.cluster_type(), shared.part.cluster_id());
+    let cluster = (shared.engine.cluster_type(), shared.replication.cluster_id());
     frames.send(frame::encode(&(welcome, Some(cluster)))?).await?;
     frames.set_limit(MAX_CALL);
     Ok(if hello.version == VERSION { Caller::Client } else { Caller::Member })
@@ -225,7 +225,7 @@ async fn serve_calls(
         // `PrintKeys` lists fingerprints of keys. Only replication knows which of those keys it cannot merge with
         // another member's copy, so that information is added here.
         if let (Ok(Some(Reply::PrintKeys(page))), Some(replication)) =
-            (&mut response, shared.part.peer_group())
+            (&mut response, shared.replication.peer_group())
         {
             replication.mark_unordered(page);
         }

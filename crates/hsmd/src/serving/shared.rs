@@ -31,22 +31,19 @@ pub struct Shared {
     pub connections: Arc<Semaphore>,
     pub max_connections: usize,
     /// The connections that have no login.
-    #[doc(alias = "unauthenticated")]
-    pub strangers: Arc<UnauthenticatedConnections>,
+    pub unauthenticated: Arc<UnauthenticatedConnections>,
     /// How long a connection may go without a login.
     pub without_login: Duration,
     /// How long a session with a login may be idle.
     pub max_idle: Option<Duration>,
     /// The rate limit for logging client errors, which anyone can cause.
-    #[doc(alias = "error_log_throttle")]
-    pub troubles: Throttle,
+    pub error_log_throttle: Throttle,
     /// The counters of the requests served.
     pub requests: Requests,
     /// The injected faults that are in effect on this HSM.
     pub(crate) gate: Gate,
     /// The state of key replication.
-    #[doc(alias = "replication")]
-    pub part: Arc<Replication>,
+    pub replication: Arc<Replication>,
 }
 
 impl Shared {
@@ -57,7 +54,7 @@ impl Shared {
             engine: self.engine.clone(),
             worker: self.worker.clone(),
             limits: self.limits,
-            part: Arc::clone(&self.part),
+            replication: Arc::clone(&self.replication),
         }
     }
 }

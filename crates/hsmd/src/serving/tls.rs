@@ -30,7 +30,7 @@ use wire::verifier::{ClientsAndMembers, crypto_provider};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum TlsError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{CERTIFICATE} cannot be verified with {CA}: {0}{advice}", advice = renewal_advice(.0))]
     NotEndorsed(TrustError),
     #[error("{KEY} is not the key of {0}")]

@@ -116,7 +116,7 @@ async fn metrics(hsms: &[Probe]) -> Response<String> {
 
 async fn health(hsms: &[Probe]) -> Response<String> {
     // This endpoint reports an uninitialized HSM as unhealthy.
-    let problems = page::health_problems(&sample_all(hsms).await, Waiting::IsTrouble);
+    let problems = page::health_problems(&sample_all(hsms).await, Waiting::IsUnhealthy);
     if problems.is_empty() {
         return text(StatusCode::OK, "ok\n");
     }

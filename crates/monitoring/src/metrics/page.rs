@@ -109,7 +109,7 @@ const fn counter(name: &'static str, help: &'static str, source: Source) -> Metr
 }
 
 fn takes_changes(status: &Status) -> u64 {
-    u64::from(status.changes == WriteState::Taken)
+    u64::from(status.changes == WriteState::Writable)
 }
 
 /// Renders the metrics in the OpenMetrics text format.
@@ -125,9 +125,9 @@ pub fn metrics(samples: Vec<ProbeReport>) -> Result<String, fmt::Error> {
 #[derive(Clone, Copy)]
 pub enum Waiting {
     /// Unhealthy: the cluster is expected to be in use.
-    IsTrouble,
+    IsUnhealthy,
     /// Healthy: the cluster may be new.
-    IsWell,
+    IsHealthy,
 }
 
 /// Returns a line for each HSM that is not fully usable, or an empty string if all are healthy.
@@ -135,10 +135,10 @@ pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
     let lines = samples.iter().filter_map(|sample| {
         let write_state = sample.status.map(|status| status.changes);
         let problem = match (write_state, waiting) {
-            (Some(WriteState::Taken), _) | (Some(WriteState::NotInitialized), Waiting::IsWell) => {
+            (Some(WriteState::Writable), _) | (Some(WriteState::NotInitialized), Waiting::IsHealthy) => {
                 return None;
             }
-            (Some(WriteState::NotInitialized), Waiting::IsTrouble) => "not initialized",
+            (Some(WriteState::NotInitialized), Waiting::IsUnhealthy) => "not initialized",
             (Some(WriteState::StoreFailed), _) => {
                 "the store failed, as on a full disk; no changes until it works again, reads go on"
             }

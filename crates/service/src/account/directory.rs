@@ -31,8 +31,7 @@ use hsmd::storage::private_files::{WriteError, replace_json};
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum OpenError {
     #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
-    #[doc(alias = "Directory")]
-    Folder(PathBuf, io::Error),
+    Directory(PathBuf, io::Error),
     #[error("{}: another hsmd serves this account", .0.display())]
     InUse(PathBuf),
     #[error("{}: not empty, and not an account: it has no {FILE}", .0.display())]
@@ -58,7 +57,7 @@ const UNLISTED: &str = "unlisted";
 impl Paths {
     /// Opens the directory, creating it if necessary. The returned file locks it until it is dropped.
     pub(super) fn open(dir: &Path) -> Result<(Self, State, File), OpenError> {
-        let failed = |error| OpenError::Folder(dir.to_owned(), error);
+        let failed = |error| OpenError::Directory(dir.to_owned(), error);
         create_private_directory(dir).map_err(|error| match error.kind() {
             // An existing directory is no error, so the path must exist as something else, such as a file.
             ErrorKind::AlreadyExists => failed(Errno::NOTDIR.into()),
@@ -148,7 +147,7 @@ fn backup_file(backup: &BackupId) -> String {
 fn read_state(file: &Path) -> Result<State, OpenError> {
     let damaged = |error: String| OpenError::Damaged(file.to_owned(), error);
     let text = files::read_regular(file, files::limit::STATE);
-    let text = text.map_err(|error| OpenError::Folder(file.to_owned(), io::Error::other(error)))?;
+    let text = text.map_err(|error| OpenError::Directory(file.to_owned(), io::Error::other(error)))?;
     let value: serde_json::Value = serde_json::from_slice(&text)
         .map_err(|error| damaged(files::json_error(&String::from_utf8_lossy(&text), &error, &error)))?;
     let version = value.get("version").and_then(serde_json::Value::as_u64).unwrap_or_default();

@@ -85,11 +85,9 @@ impl Default for Options {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Health {
     /// All HSMs are healthy.
-    #[doc(alias = "Healthy")]
-    Well,
+    Healthy,
     /// Some HSMs are unhealthy. The text has one newline-terminated line for each problem.
-    #[doc(alias = "Unhealthy")]
-    Troubles(String),
+    Unhealthy(String),
 }
 
 impl Account {
@@ -124,9 +122,9 @@ impl Account {
     /// Checks the HSMs' health, for `GET /health`. An uninitialized cluster counts as healthy.
     pub async fn health(&self) -> Health {
         let (running, mut problems) = self.0.supervisor.probes();
-        problems.push(page::health_problems(&sample_all(&running).await, Waiting::IsWell));
+        problems.push(page::health_problems(&sample_all(&running).await, Waiting::IsHealthy));
         let problems = problems.concat();
-        if problems.is_empty() { Health::Well } else { Health::Troubles(problems) }
+        if problems.is_empty() { Health::Healthy } else { Health::Unhealthy(problems) }
     }
 
     /// Returns a probe for each running HSM. A probe samples the HSM's status.

@@ -95,8 +95,8 @@ impl ApiServer {
 
 async fn health(api: &ApiServer) -> Response<Body> {
     match api.account.health().await {
-        Health::Well => response(StatusCode::OK, PLAIN, "ok\n"),
-        Health::Troubles(lines) => response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, lines),
+        Health::Healthy => response(StatusCode::OK, PLAIN, "ok\n"),
+        Health::Unhealthy(lines) => response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, lines),
     }
 }
 

@@ -5,17 +5,9 @@
 //! such as differences and warnings, from which each file's verdict follows. The main thread prints the results, and
 //! updates the files. With `--prompt`, it then plays the file again for a person.
 
-pub(super) mod case;
-mod first_play;
-mod junit;
-mod left_out;
 mod list;
-mod misnamed;
 mod play;
 mod prompt;
-mod search;
-mod setups;
-pub(super) mod verdict;
 
 use std::collections::HashSet;
 use std::num::NonZero;
@@ -29,17 +21,17 @@ use files::{Protection, StdoutRule};
 
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
-use super::text_file::TextFile;
-use crate::console;
 use crate::programs::error::ProgramError;
-use crate::sanitize::printed;
-use crate::sanitize::shown_path;
+use crate::transcript::check::case::Case;
+use crate::transcript::check::first_play::FirstPlay;
+use crate::transcript::check::search::Found;
+use crate::transcript::check::verdict::{Mode, Verdict};
+use crate::transcript::check::{case, junit, left_out, search, setups, verdict};
+use crate::transcript::text_file::TextFile;
 use crate::transcript::{Finding, FindingKind, Playback};
-use case::Case;
-use first_play::FirstPlay;
+use crate::ui;
+use crate::ui::sanitize::{printed, shown_path};
 use prompt::PromptRequest;
-use search::Found;
-use verdict::{Mode, Verdict};
 
 /// Replay transcripts and show the lines that differ
 #[derive(Args)]
@@ -191,7 +183,7 @@ impl CheckArguments {
             Ok(hsms) => Arc::new(hsms),
             Err(error) => {
                 for case in &mut cases {
-                    case.conclude(Verdict::Invalid, vec![Finding::unusable(&error)]);
+                    case.end_command(Verdict::Invalid, vec![Finding::unusable(&error)]);
                 }
                 return write_junit(&cases).and(Err(error));
             }
@@ -202,7 +194,7 @@ impl CheckArguments {
         let written = write_junit(&cases);
         arguments.printer()(&case::summary(&cases));
         if let Some(signal) = signal? {
-            console::exit_by_signal(signal);
+            ui::exit_by_signal(signal);
         }
 
         match (prompt, cases.as_slice()) {
@@ -319,13 +311,13 @@ impl CheckArguments {
         };
 
         if let Some((verdict, finding)) = &found.verdict {
-            checked.case.conclude(*verdict, vec![finding.clone()]);
+            checked.case.end_command(*verdict, vec![finding.clone()]);
         } else if let Some(reason) = stop.get() {
-            checked.case.conclude(Verdict::NotRun, vec![reason.clone().into()]);
+            checked.case.end_command(Verdict::NotRun, vec![reason.clone().into()]);
         } else {
             let stdout_rule = if self.prints_junit() { StdoutRule::SendToStderr } else { StdoutRule::Allow };
             let protection = Protection::default().with_stdout_rule(stdout_rule);
-            let (played, reports) = console::capture_reports(|| {
+            let (played, reports) = ui::capture_reports(|| {
                 let file = TextFile::read_runbook(&found.path).map_err(|error| vec![error])?;
                 Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
             });
@@ -334,7 +326,7 @@ impl CheckArguments {
                     played.findings.extend(self.deletion_in_later_file(hsms, &played, later));
                     self.judge(hsms, file, played, &mut checked);
                 }
-                Err(errors) => checked.case.conclude(Verdict::Invalid, errors),
+                Err(errors) => checked.case.end_command(Verdict::Invalid, errors),
             }
             checked.reports = reports;
             checked.shares_lasting_update = self.update && hsms.is_lasting() && tests > 1;
@@ -398,7 +390,7 @@ impl CheckArguments {
             checked.failed_start.clone_from(&played.failed_start);
         }
         checked.case.diff = played.diff(&file.name);
-        checked.case.conclude(verdict, findings);
+        checked.case.end_command(verdict, findings);
         checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;
         if verdict == Verdict::Updated {
             if played.has_new_failure {
@@ -425,7 +417,7 @@ impl Checked {
         if let Some(note) = &self.size_note
             && !mem::replace(&mut said.size_note, true)
         {
-            console::report(note);
+            ui::report(note);
         }
         print(&printed(&self.case.diff));
         print(&printed(&self.coverage));
@@ -433,7 +425,8 @@ impl Checked {
             && let Err(error) = file.write(&text)
         {
             let is_refusal = error.kind == FindingKind::ChangedOnDisk;
-            self.case.conclude(if is_refusal { Verdict::NotUpdated } else { Verdict::Invalid }, vec![error]);
+            self.case
+                .end_command(if is_refusal { Verdict::NotUpdated } else { Verdict::Invalid }, vec![error]);
         }
         if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
@@ -452,7 +445,7 @@ impl Checked {
             && !self.case.is_success()
             && !mem::replace(&mut said.failed_start, true)
         {
-            console::warn(super::PROGRAM, explanation);
+            ui::warn(super::PROGRAM, explanation);
         }
         self.case
     }
@@ -466,5 +459,5 @@ fn stop_after_failure(case: &Case, stop: &OnceLock<FindingKind>) {
 }
 
 fn report_lines(text: &str) {
-    text.lines().for_each(console::report);
+    text.lines().for_each(ui::report);
 }

@@ -3,16 +3,16 @@
 use files::{AccessLog, UnusualSpace};
 
 use super::CheckArguments;
-use super::verdict::{self, Mode};
-use crate::console;
 use crate::programs::cloudhsm_mgmt_util::batch::Worker;
 use crate::programs::cloudhsm_mgmt_util::hsms::Hsms;
 use crate::programs::cloudhsm_mgmt_util::record::{Recording, reject_passwords};
-use crate::programs::cloudhsm_mgmt_util::text_file::TextFile;
-use crate::testbed::Testbed;
+use crate::runner::Runner;
+use crate::transcript::check::verdict::{self, Mode};
+use crate::transcript::text_file::TextFile;
 use crate::transcript::{
     Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
 };
+use crate::ui;
 
 impl CheckArguments {
     /// Replays a transcript or a page. With `--update`, also records a script, which turns it into a transcript.
@@ -94,7 +94,7 @@ impl CheckArguments {
         if played.mismatch_count() == 0 || played.has_used_stream || accesses.take().has_stream {
             return Ok(played);
         }
-        match console::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
+        match ui::capture_reports(|| self.replay(hsms, file, prepared, PlayedAs::Person, worker)) {
             (Ok(again), _) if again.mismatch_count() < played.mismatch_count() => Ok(again),
             (Ok(_) | Err(_), _) => Ok(played),
         }
@@ -110,12 +110,11 @@ impl CheckArguments {
     ) -> Result<Playback, Finding> {
         let on_warning =
             if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
-        let play =
-            |testbed: &Testbed| prepared.replay(testbed, played_as, self.stop_rule(), on_warning, None);
+        let play = |runner: &Runner| prepared.replay(runner, played_as, self.stop_rule(), on_warning, None);
         if self.update {
             hsms.run_to_save(file, worker, play)
         } else {
-            hsms.run(file, worker, |testbed| play(testbed))
+            hsms.run(file, worker, |runner| play(runner))
         }
     }
 

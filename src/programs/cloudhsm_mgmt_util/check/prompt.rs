@@ -8,18 +8,17 @@ use std::num::NonZero;
 use std::sync::Arc;
 
 use super::CheckArguments;
-use super::case::Case;
-use super::verdict::Verdict;
-use crate::console;
 use crate::programs::cloudhsm_mgmt_util::batch::Worker;
 use crate::programs::cloudhsm_mgmt_util::hsms::Hsms;
-use crate::programs::cloudhsm_mgmt_util::text_file::{TextFile, is_regular};
 use crate::programs::error::{ProgramError, PromptError};
-use crate::programs::handover::Handover;
-use crate::programs::options::TerminalArguments;
-use crate::sanitize::shell_argument;
-use crate::testbed::ToolSession;
+use crate::runner::handover::Handover;
+use crate::runner::{TerminalArguments, ToolSession};
+use crate::transcript::check::case::Case;
+use crate::transcript::check::verdict::Verdict;
+use crate::transcript::text_file::{TextFile, is_regular};
 use crate::transcript::{Finding, OnWarning, Pause, Runbook, Severity, StopRule};
+use crate::ui;
+use crate::ui::sanitize::shell_argument;
 
 const TEMPORARY: &str =
     "note: this is a new test cluster; it is discarded when you quit, with any file that a command writes";
@@ -84,13 +83,13 @@ impl PromptRequest {
         let worker = Arc::new(Worker::default());
         // Commands may have written keys into the scratch directory.
         let exiting_worker = Arc::clone(&worker);
-        console::before_exit_by_signal(move || exiting_worker.delete_scratch());
+        ui::before_exit_by_signal(move || exiting_worker.delete_scratch());
 
         // The check has already reported whatever the file's sessions report.
-        let (result, _) = console::capture_reports(|| self.play_again(hsms, case, values, &worker));
+        let (result, _) = ui::capture_reports(|| self.play_again(hsms, case, values, &worker));
         worker.delete_scratch();
         if let Err(reason) = result {
-            console::report(&format!("{}: no prompt, because {reason}", case.name));
+            ui::report(&format!("{}: no prompt, because {reason}", case.name));
         }
     }
 
@@ -116,25 +115,22 @@ impl PromptRequest {
         }
 
         let outcome = Cell::new(None);
-        let played = hsms.run(file, worker, |testbed| {
+        let played = hsms.run(file, worker, |runner| {
             let take_over = |mut session: ToolSession<'_>, target| {
                 // A check that has ended with an error does not tell whether the file uses a pipe. If the file has
                 // done so now, that pipe was already drained, and the session is not as the file means it.
-                if testbed.origins.has_used_stream() {
+                if runner.origins.has_used_stream() {
                     return outcome.set(Some(Err(NoPrompt::Unrepeatable(line))));
                 }
                 outcome.set(Some(Ok(())));
-                console::without_capture(|| {
-                    console::report(&format!(
-                        "{}:{line}: stopped before this command\n{TEMPORARY}",
-                        file.name
-                    ));
+                ui::without_capture(|| {
+                    ui::report(&format!("{}:{line}: stopped before this command\n{TEMPORARY}", file.name));
                     adapt_hints(&mut session);
-                    self.handover.run(session, target, testbed, None, adapt_hints);
+                    self.handover.run(session, target, runner, None, adapt_hints);
                 });
             };
             let pause = Some(Pause { line, take_over: &take_over });
-            prepared.replay(testbed, case.first_play.played_as, StopRule::Never, OnWarning::Continue, pause)
+            prepared.replay(runner, case.first_play.played_as, StopRule::Never, OnWarning::Continue, pause)
         });
         match (outcome.take(), played) {
             (Some(outcome), _) => outcome,
@@ -147,8 +143,8 @@ impl PromptRequest {
 /// Keeps a session's hints from advising options that `check` does not have.
 fn adapt_hints(session: &mut ToolSession<'_>) {
     match session {
-        ToolSession::Console(session) => session.is_in_check = true,
-        ToolSession::Keys(session) => session.is_in_check = true,
+        ToolSession::Cmu(session) => session.is_in_check = true,
+        ToolSession::Kmu(session) => session.is_in_check = true,
         ToolSession::Cli(_) => {}
     }
 }
@@ -173,7 +169,7 @@ fn command_of_line(file: &TextFile, line: usize) -> Result<Option<usize>, Prompt
 /// On a terminal, suggests `--prompt` for the first file that differs. The hint does not repeat the command line, in
 /// which `--var` may have a password.
 pub(super) fn suggest(arguments: &CheckArguments, cases: &[Case]) {
-    if arguments.hsms.is_configured() || !console::is_at_terminal() || console::are_hints_off() {
+    if arguments.hsms.is_configured() || !ui::is_at_terminal() || ui::are_hints_off() {
         return;
     }
     let has_prompt = |case: &&Case| {
@@ -188,5 +184,5 @@ pub(super) fn suggest(arguments: &CheckArguments, cases: &[Case]) {
     if arguments.update || arguments.junit.is_some() {
         hint.push_str("; leave out --update and --junit");
     }
-    console::report(&format!("{}: {hint}", case.name));
+    ui::report(&format!("{}: {hint}", case.name));
 }

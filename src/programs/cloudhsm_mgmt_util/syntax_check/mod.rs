@@ -5,25 +5,26 @@
 
 mod script;
 
-use std::io::{Cursor, Read};
+use std::io::Cursor;
 use std::path::Path;
 
 use files::{AccessError, limit};
 
 use super::PROGRAM;
 use super::arguments::{Arguments, has_commands};
-use crate::command::CompletionData;
-use crate::console::{self, Language, Lines};
-use crate::plural::counted;
 use crate::programs::error::ProgramError;
-use crate::sanitize::shown;
-use crate::shell::{Tool, code};
+use crate::runner::code;
+use crate::tools::Tool;
+use crate::tools::grammar::CompletionData;
+use crate::ui::plural::counted;
+use crate::ui::sanitize::shown;
+use crate::ui::{self, Language, Lines};
 
 const CONFIG_SUFFIXES: [&str; 3] = [".cfg", ".conf", ".json"];
 
 /// Reports every faulty line and every script that cannot be read, and returns the highest exit code.
 pub(super) fn run(arguments: &Arguments) -> u8 {
-    let language = Tool::Console.language(&CompletionData::default());
+    let language = Tool::Cmu.language(&CompletionData::default());
     let mut verdicts = Vec::new();
     if arguments.has_script() {
         verdicts.push(check_session_input(arguments, &language));
@@ -60,7 +61,7 @@ pub(super) fn run(arguments: &Arguments) -> u8 {
     let names_only_configs = reads_stdin && !arguments.config.is_empty();
     let passes_unchecked = !has_command && exit_code == 0;
     if names_only_configs && passes_unchecked {
-        console::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
+        ui::warn(PROGRAM, &["warning: standard input has no command; name a script with -f"]);
     }
     exit_code
 }
@@ -72,7 +73,7 @@ fn check_session_input(arguments: &Arguments, language: &Language) -> script::Ve
     match opened {
         Ok(script) => script::check(script, arguments.session),
         Err(error) => {
-            console::report(&format!("{PROGRAM}: {error}"));
+            ui::report(&format!("{PROGRAM}: {error}"));
             script::Verdict { exit_code: code::WRONG, has_command: false }
         }
     }
@@ -118,11 +119,11 @@ fn report_unread(
         let name = if path.exists() { name } else { arguments.masked(&name) };
         let name = shown(&name);
         if may_be_config(path) {
-            console::report(&format!(
+            ui::report(&format!(
                 "{PROGRAM}: warning: {name}: {cause}; if it is a script, it was not checked"
             ));
         } else {
-            console::report(&format!("{PROGRAM}: {name}: {cause}"));
+            ui::report(&format!("{PROGRAM}: {name}: {cause}"));
             exit_code = code::WRONG;
         }
     }
@@ -130,10 +131,7 @@ fn report_unread(
     if let [_, others @ ..] = missing.as_slice()
         && !others.is_empty()
     {
-        console::report(&format!(
-            "{PROGRAM}: note: {} not found either",
-            counted(others.len(), "later name")
-        ));
+        ui::report(&format!("{PROGRAM}: note: {} not found either", counted(others.len(), "later name")));
     }
     exit_code
 }

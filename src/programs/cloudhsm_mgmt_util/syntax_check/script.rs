@@ -4,11 +4,11 @@ use std::cell::Cell;
 use std::io::{Read, Sink};
 use std::rc::Rc;
 
-use crate::cmu::{Mode, Outcome, SyntaxCheck};
-use crate::console::{self, CarryOver, Console, Input, MissingPassword, Script};
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
-use crate::shell::{Tool, code};
-use crate::testbed::{Directive, SessionArguments, SessionOptions};
+use crate::runner::{Directive, SessionArguments, SessionOptions, code};
+use crate::tools::Tool;
+use crate::tools::cmu::{Mode, Outcome, SyntaxCheck};
+use crate::ui::{self, CarryOver, Console, Input, MissingPassword, Script};
 
 /// The result of one script's check.
 pub(super) struct Verdict {
@@ -41,7 +41,7 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, options: SessionArg
     state.carry_over.begin_session(options.unattended_options());
 
     let listener = Rc::clone(&state);
-    script.expect_commands(Rc::new(Tool::Console), MissingPassword::IsAssumed);
+    script.expect_commands(Rc::new(Tool::Cmu), MissingPassword::IsAssumed);
     script.on_comment(Box::new(move |line| listener.apply_directive(line)));
 
     let mut check = SyntaxCheck::new(script);
@@ -67,7 +67,7 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, options: SessionArg
     if let Some(tool) = state.other_tool.get() {
         let name = check.script.name().unwrap_or_default();
         let later = if check.script.has_later_sources() { ", nor is any later -c or -f" } else { "" };
-        console::report(&format!(
+        ui::report(&format!(
             "{PROGRAM}: {name}: note: the lines below `#! tool {}` are not checked{later}",
             tool.name()
         ));
@@ -91,7 +91,7 @@ impl SessionState {
     fn apply_directive(&self, line: &str) -> bool {
         let options = self.options.get();
         match Directive::in_line(line) {
-            Some(Directive::Tool(tool, _)) if tool != Tool::Console => {
+            Some(Directive::Tool(tool, _)) if tool != Tool::Cmu => {
                 self.other_tool.set(Some(tool));
                 self.has_command.set(true);
                 return false;

@@ -20,7 +20,7 @@ use super::pattern::Bindings;
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::variation::Variations;
 use super::whole::{Change, Comparison, new_text, unchanged};
-use crate::outcome::Unstable;
+use crate::tools::outcome::Unstable;
 use crate::transcript::banner::OBSOLETE_FLAG;
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{is_ellipsis, is_open_confirmation};

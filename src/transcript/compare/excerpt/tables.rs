@@ -5,7 +5,7 @@
 //! row of a later server.
 
 use super::Alignment;
-use crate::shell::Tool;
+use crate::tools::Tool;
 use crate::transcript::compare::part::Part;
 use crate::transcript::compare::pattern::Bindings;
 
@@ -57,5 +57,5 @@ fn is_heading(part: &Part<'_>) -> bool {
 /// a result instead, and may follow any table.
 fn is_row(part: &Part<'_>) -> bool {
     let first = part.key.split([' ', ':']).next().unwrap_or_default();
-    !part.key.to_lowercase().contains("server ") && Tool::Console.command(first) != Some(first)
+    !part.key.to_lowercase().contains("server ") && Tool::Cmu.command(first) != Some(first)
 }

@@ -6,8 +6,8 @@
 
 use std::collections::HashMap;
 
-use crate::outcome::Unstable;
-use crate::testbed::{Origins, is_encoded};
+use crate::runner::{Origins, is_encoded};
+use crate::tools::outcome::Unstable;
 use crate::transcript::compare::numbered::has_form_of;
 use crate::transcript::compare::pattern::{ANY, Bindings};
 use crate::transcript::journal::Command;

@@ -9,8 +9,7 @@ use files::Protection;
 use protocol::Secret;
 
 use super::{PlayedAs, Player, Stage, Timing};
-use crate::console::{Console, Input, Screen};
-use crate::testbed::directive_summary;
+use crate::runner::directive_summary;
 use crate::transcript::compare::failure_words::shows_failure;
 use crate::transcript::compare::part::Strictness;
 use crate::transcript::journal::Command;
@@ -19,6 +18,7 @@ use crate::transcript::line::{
     strip_prompt, tool_of,
 };
 use crate::transcript::parsed::Source;
+use crate::ui::{Console, Input, Screen};
 
 /// The screen of a session that is played as a human's. The real size is not known, so this screen is large enough that
 /// nothing is condensed to fit it.
@@ -353,7 +353,7 @@ impl<S: Stage> Console for Player<S> {
         self.stage.has_person() || self.shows("Logged in again as ")
     }
 
-    fn expects_the_original(&self) -> bool {
+    fn is_aws_compatible(&self) -> bool {
         // The original is AWS's tool, which has more prompts than a script gets. A page asks for all of those prompts
         // by showing a Retry prompt.
         !self.has_person() && self.form.has_all_prompts(|| self.shows("Retry/"))
@@ -422,8 +422,8 @@ impl<S: Stage> Console for SharedPlayer<'_, S> {
         self.0.borrow().repeats_logins()
     }
 
-    fn expects_the_original(&self) -> bool {
-        self.0.borrow().expects_the_original()
+    fn is_aws_compatible(&self) -> bool {
+        self.0.borrow().is_aws_compatible()
     }
 
     fn is_lost(&self) -> bool {

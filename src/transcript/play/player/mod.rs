@@ -19,9 +19,9 @@ use std::rc::Rc;
 use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
-use crate::cmu::{self, Caution, OnRefusal};
-use crate::outcome::Outcome;
-use crate::testbed::{Directive, SessionOptions};
+use crate::runner::{Directive, SessionOptions};
+use crate::tools::cmu::{self, Caution, OnRefusal};
+use crate::tools::outcome::Outcome;
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::Strictness;
@@ -277,7 +277,7 @@ impl<S: Stage> Player<S> {
         }
 
         let may_do_harm = match self.parsed_lines.get(at).and_then(ParsedLine::directive) {
-            Some(Directive::Fault(fault)) => fault.what != FaultKind::Door(ConnectionFault::Open),
+            Some(Directive::Fault(fault)) => fault.what != FaultKind::Connection(ConnectionFault::Open),
             other => matches!(other, Some(Directive::Setup(_))),
         };
         (may_do_harm && self.has_diverged()) || self.stops_before_deletion(at)

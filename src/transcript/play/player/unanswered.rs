@@ -2,7 +2,7 @@
 //! would run before the failure could stop it.
 
 use super::Player;
-use crate::cmu;
+use crate::tools::cmu;
 use crate::transcript::compare::failure_words::shows_failure;
 use crate::transcript::line::{LineKind, is_confirmation, option_answer};
 use crate::transcript::parsed::ParsedLine;

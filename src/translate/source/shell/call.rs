@@ -8,8 +8,8 @@ use tree_sitter::Node;
 use super::ShellScript;
 use super::tree::{ancestors, children, lines, own_redirections, pipe_before, words};
 use super::word::{in_here_document, word};
-use crate::kmu::SingleCommand;
-use crate::shell::Tool;
+use crate::tools::Tool;
+use crate::tools::kmu::SingleCommand;
 use crate::translate::source::{HereDocument, Session, ToolCall};
 use crate::translate::variable::{
     LIKE_ECHO_E, LIKE_PRINTF_FORMAT, has_variable, is_name_character, through_printf,
@@ -51,7 +51,7 @@ impl<'t> ShellScript<'t> {
 
         let arguments = values.get(program_at.saturating_add(1)..).unwrap_or_default();
         // `key_mgmt_util singlecmd …` takes its commands from the remaining arguments.
-        let singlecmd_at = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Keys);
+        let singlecmd_at = arguments.iter().position(|word| word == "singlecmd" && tool == Tool::Kmu);
         let (options, singlecmd) = arguments.split_at(singlecmd_at.unwrap_or(arguments.len()));
         let mut session = self.session(tool, options)?;
 
@@ -83,7 +83,7 @@ impl<'t> ShellScript<'t> {
 
     /// Returns a session without commands, for a call with these arguments.
     fn session(&self, tool: Tool, options: &[String]) -> Result<Session, &'static str> {
-        let is_yes = |word: &String| tool == Tool::Console && ["-y", "--yes"].contains(&word.as_str());
+        let is_yes = |word: &String| tool == Tool::Cmu && ["-y", "--yes"].contains(&word.as_str());
         // `key_mgmt_util` ignores the words `Cfm3Util` and `Cfm2Util` before `singlecmd`.
         let is_config = |word: &&String| !is_yes(word) && !["Cfm3Util", "Cfm2Util"].contains(&word.as_str());
         let config = match options.iter().filter(is_config).collect::<Vec<_>>().as_slice() {

@@ -22,7 +22,7 @@ use super::{
     MAX_COMMANDS, Position, RECONFIGURED, Session, Shell, Source, TOO_LONG, ToolCall, USE_COMMAND_LOG,
     may_hold_password,
 };
-use crate::shell::Tool;
+use crate::tools::Tool;
 use output::{Outputs, mentions};
 use tree::{ancestors, descendants, is_block, lines, own_redirections, pipe_before, words};
 
@@ -301,7 +301,7 @@ impl<'t> ShellScript<'t> {
 /// capital letter counts, such as `listUsers`, because `help` or `info` may be just an English word.
 fn contains_command(text: &str) -> bool {
     let is_command = |line: &str| {
-        let tool = [Tool::Console, Tool::Keys].into_iter().find(|tool| tool.accepts(line));
+        let tool = [Tool::Cmu, Tool::Kmu].into_iter().find(|tool| tool.accepts(line));
         tool.and_then(|tool| tool.command(line))
             .is_some_and(|name| name.contains(char::is_uppercase) && line.trim_start().starts_with(name))
     };

@@ -11,7 +11,7 @@ use tree_sitter::Node;
 use super::ShellScript;
 use super::tree::{ancestors, children, words};
 use super::word::word;
-use crate::shell::Tool;
+use crate::tools::Tool;
 use crate::translate::source::{Position, Session};
 use crate::translate::variable::{MARKS, is_name_character, marker};
 

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use clap::CommandFactory;
-use cloudhsm::cmu::COMMANDS;
+use cloudhsm::internal::cmu::COMMANDS;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::process::{Exited, console, hsmd, run, utf8};
 use testutils::test_keys::nth_pem_key;
@@ -25,7 +25,7 @@ fn each_command_has_a_row_or_an_exemption() {
     let rows: Vec<_> = GROUPS.iter().copied().flatten().map(|row| row.change).collect();
     let exempt: BTreeSet<_> = EXEMPT.iter().flat_map(|(_, names)| names.split(", ")).collect();
 
-    let mut commands = leaf_commands(&cloudhsm::cli::Line::command());
+    let mut commands = leaf_commands(&cloudhsm::internal::cli::Line::command());
     commands.extend(COMMANDS.iter().map(|command| command.name.to_owned()));
     for name in &commands {
         let has_row = rows.iter().any(|change| change.starts_with(&format!("{name} ")));

@@ -124,11 +124,11 @@ impl<'a> Lenient<'a> {
         self.problems.sort_by_key(|(at, _)| *at);
         let mut warnings: Vec<Warning> = Vec::new();
         for (at, kind) in self.problems {
-            match warnings.iter_mut().find(|warning| warning.oddity == kind) {
+            match warnings.iter_mut().find(|warning| warning.kind == kind) {
                 Some(warning) => warning.repeated = warning.repeated.saturating_add(1),
                 None => {
                     let (line, column) = position(self.original, at);
-                    warnings.push(Warning { path: path.to_owned(), line, column, oddity: kind, repeated: 0 });
+                    warnings.push(Warning { path: path.to_owned(), line, column, kind, repeated: 0 });
                 }
             }
         }

@@ -56,7 +56,7 @@ struct Content {
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum BackupError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     #[error("{directory}: the running HSM does not respond: {error}", directory = .0.display(), error = os_error_text(.1))]
     Running(PathBuf, io::Error),
     #[error(transparent)]

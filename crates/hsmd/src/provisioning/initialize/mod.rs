@@ -32,7 +32,7 @@ pub use signed::{PemInput, SignedCertificates, Source};
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum InitializeError {
     #[error(transparent)]
-    Folder(#[from] DirectoryError),
+    Directory(#[from] DirectoryError),
     /// The HSM is running, and reads its certificates only at startup.
     #[error("{}: this HSM is running; stop it before you initialize the cluster", .0.display())]
     Running(PathBuf),

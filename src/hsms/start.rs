@@ -1,0 +1,162 @@
+//! Starts or joins a test cluster, as a [`ClusterPlan`] describes it, or finds the one that a configuration belongs to.
+
+use std::env;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent};
+use super::{Clusters, ClustersError};
+use client::cluster::Dial;
+use files::Protection;
+use hsmd::engine::Violations;
+use hsmd::faults::{CLUSTER_VARIABLE, Injector};
+
+/// The cluster to start.
+#[derive(Clone, Default)]
+pub struct ClusterPlan {
+    /// The number of HSMs. A new cluster has three by default.
+    pub nodes: Option<u32>,
+    /// The HSM type and mode.
+    pub kind: TypeArguments,
+    /// The location of the cluster's files.
+    pub storage: Storage,
+}
+
+/// The location of a cluster's files.
+#[derive(Clone, Default)]
+pub enum Storage {
+    /// The files are unlinked once the cluster runs, so that nothing is left behind if the program is killed.
+    #[default]
+    None,
+    /// A directory that outlives the program. Several programs can use the cluster at once.
+    Kept(PathBuf),
+    /// A temporary directory, through which child processes can use the cluster. The HSMs replicate keys, and count the
+    /// requests that AWS would reject in this counter.
+    ForPrograms(Arc<Violations>),
+}
+
+impl ClusterPlan {
+    /// Returns the plan for `--dev N` and `--dev-dir DIR`.
+    #[must_use]
+    pub fn development(nodes: Option<u32>, kind: TypeArguments, directory: Option<&Path>) -> Self {
+        let storage = directory.map_or(Storage::None, |directory| Storage::Kept(directory.to_owned()));
+        Self { nodes, kind, storage }
+    }
+}
+
+impl Clusters {
+    /// Stands for the HSMs of a configuration file.
+    ///
+    /// These HSMs may be a production cluster, which a script's faults must never reach. So they support directives
+    /// only if the file is in the directory that `CLOUDHSM_CLUSTER_DIR` names. `hsmd exec` sets that variable to the
+    /// directory of its test cluster.
+    #[must_use]
+    pub(crate) fn configured(config: &Path, dials: Vec<Dial>) -> Self {
+        let directory = test_directory_of(config);
+        let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
+        let mut clusters = Self::existing(dials);
+        // Directives need an injector of faults for every server of the configuration.
+        if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= clusters.dials.len()) {
+            clusters.injectors = injectors.into();
+            clusters.directory = directory;
+        }
+        clusters
+    }
+
+    /// Starts or joins the HSMs of a plan, without preparing them.
+    pub(crate) fn start(
+        ClusterPlan { nodes, kind, storage }: ClusterPlan,
+        net: Option<Ipv4Addr>,
+    ) -> Result<Self, ClustersError> {
+        raise_file_limit(&storage);
+        let (temporary, directory) = match &storage {
+            Storage::Kept(directory) => (None, directory.clone()),
+            Storage::None | Storage::ForPrograms(_) => {
+                let temporary = temporary_directory()?;
+                let directory = temporary.path().join("cluster");
+                (Some(temporary), directory)
+            }
+        };
+
+        let dev = match temporary {
+            Some(_) => DevCluster::start_throwaway(kind, nodes, net, &directory)
+                .map_err(|error| ClustersError::of_start(error, net))?,
+            None => DevCluster::start_kept(kind, nodes, &directory)?,
+        };
+
+        let mut clusters = Self::existing(dev.dials.clone());
+        clusters.injectors = dev.injectors().into();
+        // A key file that the user had before this run is copied before a command overwrites it.
+        clusters.protection = match &temporary {
+            // Nothing else is created in this directory, so its timestamp is the cluster's start. Child processes read
+            // the same timestamp.
+            Some(temporary) => Protection::keeping_keys_as_old_as(temporary.path()),
+            None => keeping_existing_keys(),
+        };
+
+        match storage {
+            Storage::None => {
+                // The files are removed when this function returns, so take the backup for a later clone now.
+                clusters.template = Some(dev.backup()?).into();
+            }
+            Storage::Kept(_) => clusters.directory = Some(directory),
+            Storage::ForPrograms(violations) => {
+                dev.serve_programs(&violations);
+                dev.announce(&directory)?;
+                clusters.violations = Some(violations);
+                clusters.directory = Some(directory);
+                clusters.home = temporary;
+            }
+        }
+
+        dev.set_numbering(&clusters.numbering());
+        clusters.dev = Some(dev);
+        Ok(clusters)
+    }
+}
+
+/// Raises the limit on open files. The HSMs run in this process, so both ends of each connection count, and the 256
+/// files that macOS allows by default are too few for a large cluster.
+fn raise_file_limit(storage: &Storage) {
+    const LINUX_DEFAULT: u64 = 1024;
+
+    if !matches!(storage, Storage::ForPrograms(_)) {
+        return hsmd::process::allow_all_files();
+    }
+    // A child process inherits the limit, and may use `select`, which fails for a descriptor above Linux's default.
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    if current.is_some_and(|limit| limit < LINUX_DEFAULT) {
+        // If the hard limit is lower, this fails, and a small cluster runs all the same.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(LINUX_DEFAULT), maximum });
+    }
+}
+
+/// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if the configuration file lies in that directory.
+pub(crate) fn test_directory_of(config: &Path) -> Option<PathBuf> {
+    let config = config.canonicalize().ok()?;
+    test_directory().filter(|directory| config.parent() == Some(directory))
+}
+
+fn test_directory() -> Option<PathBuf> {
+    Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()
+}
+
+/// Returns the policy for writing files, which depends on `CLOUDHSM_CLUSTER_DIR`.
+///
+/// Under `hsmd exec`, the cluster's keys end with the run, so a key file that is older than the cluster is copied before
+/// a command overwrites it. Any configuration may lead to that cluster, so the policy does not depend on the file.
+pub(super) fn protection_from_env() -> Protection {
+    let directory = test_directory();
+    let temporary = directory.as_deref().and_then(temporary_parent);
+    temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default()
+}
+
+/// Protects the key files that exist now. The timestamp of a kept cluster's directory would not do, because the user
+/// may have written key files since then. So a new, empty directory supplies the file system's current time.
+fn keeping_existing_keys() -> Protection {
+    tempfile::tempdir()
+        .map_or_else(|_| Protection::keeping_keys(), |now| Protection::keeping_keys_as_old_as(now.path()))
+}

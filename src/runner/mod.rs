@@ -1,0 +1,131 @@
+//! Decides which line runs next, and in which session.
+//!
+//! Every session of the three tools is opened by a [`Runner`], whether its lines come from a terminal, a pipe, a file, a
+//! set-up or a transcript. `commands` has the loop that reads and runs the lines of one session.
+//!
+//! A *directive* is a line that begins with `#!`, and is an instruction for the runner, not for the tool. It may start
+//! another session, inject a fault, or run a *set-up*, which is a list of commands that create users and keys.
+
+mod commands;
+mod directive;
+mod error;
+mod file;
+pub(crate) mod handover;
+mod help;
+mod options;
+mod origins;
+mod piped;
+mod session;
+pub(crate) mod session_setup;
+pub(crate) mod sessions;
+mod setup;
+mod setup_session;
+mod sign;
+mod start;
+pub(crate) mod startup_failure;
+mod status;
+
+use std::cell::{Cell, RefCell};
+
+use crate::hsms::Clusters;
+use crate::tools::Tool;
+use hsmd::faults::FaultSpec;
+
+pub(crate) use commands::{Event, next_result, run_commands, run_observed};
+pub use commands::{OnError, run};
+pub(crate) use directive::{Directive, directive};
+pub(crate) use error::{DirectiveError, RunnerError};
+pub(crate) use file::{ShownFile, is_encoded};
+pub(crate) use help::{FAULTS, page as directive_help, summary as directive_summary};
+pub use options::SessionOptions;
+pub(crate) use options::{SessionArguments, TerminalArguments};
+pub(crate) use origins::{Origins, Printed};
+pub(crate) use piped::{Driver, Ending, Piped, ScriptEnd, Target};
+pub(crate) use session::{Environment, PinUse, ToolSession};
+pub use setup::Setup;
+pub use start::Preparation;
+pub(crate) use status::{Operator, SessionStatus, code};
+
+/// Starts the sessions of a program or a file, and runs the directives between and within them.
+pub struct Runner {
+    /// The HSMs that the sessions connect to.
+    pub(crate) clusters: Clusters,
+    /// The tool that is connected now.
+    tool: Cell<Option<Tool>>,
+    pub(crate) environment: Environment,
+    pub(crate) origins: Origins,
+    /// The options of the `#! options` directives so far.
+    directive_options: Cell<SessionArguments>,
+    /// Set once a person has taken over from the scripts, for which the command line's options were given.
+    is_handed_over: Cell<bool>,
+    accounts: RefCell<setup::Accounts>,
+    setup_file: Cell<setup::FileState>,
+}
+
+impl Runner {
+    fn new(clusters: Clusters, origins: Origins) -> Self {
+        Self {
+            clusters,
+            tool: Cell::default(),
+            environment: Environment::default(),
+            origins,
+            directive_options: Cell::default(),
+            is_handed_over: Cell::default(),
+            accounts: RefCell::default(),
+            setup_file: Cell::default(),
+        }
+    }
+
+    /// Runs a directive, given the text after `#!`.
+    ///
+    /// # Errors
+    ///
+    /// If the text is not a directive, or the directive fails on this cluster.
+    pub fn run_directive(&self, directive: &str) -> Result<(), RunnerError> {
+        match Directive::parse(directive)? {
+            directive if directive.begins_session() && self.tool.get().is_some() => {
+                Err(RunnerError::InSession)
+            }
+            Directive::Options(arguments) => {
+                self.apply_options(arguments);
+                Ok(())
+            }
+            Directive::SetupFile(path) => self.set_up_from(path),
+            // The caller chooses the tool when it starts the session.
+            Directive::Tool(..) => Ok(()),
+            Directive::Cluster(nodes, kind) => Ok(self.clusters.check_cluster(nodes, kind)?),
+            Directive::Clone(nodes) => self.create_clone(nodes),
+            // Outside a transcript there is nothing to compare the file with, so it is only shown.
+            Directive::File(path) => {
+                crate::ui::report(ShownFile::read(path)?.text.trim_end());
+                Ok(())
+            }
+            Directive::Help => {
+                self.clusters.require_directives()?;
+                crate::ui::report(&help::page());
+                Ok(())
+            }
+            Directive::Setup(line) => self.set_up_line(line),
+            Directive::Fault(fault) => self.inject(&fault),
+            Directive::Next(choices) => Ok(self.clusters.choose(&choices)?),
+            Directive::Sign(line) => self.sign(line).map(drop),
+        }
+    }
+
+    fn create_clone(&self, nodes: u32) -> Result<(), RunnerError> {
+        self.clusters.check_clone()?;
+        self.activate()?;
+        Ok(self.clusters.start_clone(nodes)?)
+    }
+
+    /// Injects a fault. The clone's servers are numbered after the original's.
+    fn inject(&self, fault: &FaultSpec) -> Result<(), RunnerError> {
+        Ok(self.clusters.inject(fault, self.tool.get())?)
+    }
+
+    /// Records that no tool is connected, and ends that tool's logins and session keys.
+    pub(crate) fn end_session(&self) {
+        self.tool.set(None);
+        self.clusters.close_connections();
+    }
+}

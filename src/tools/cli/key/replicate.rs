@@ -1,0 +1,188 @@
+//! `key replicate`: copies a key to every HSM of a cloned cluster.
+//!
+//! The key travels as a masked object, encrypted under a key that the source shares with its clones. The copy
+//! keeps its handle, and replaces an earlier copy. Most of this file only produces warnings, by comparing the
+//! *original* on the source with the destination's key before and after the copy.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+
+use super::Condition;
+use super::file::KeyAndMessage;
+use super::view::{UserNames, reference, view};
+use crate::tools::advice::{
+    KeyVersion, Passwords, explain_remaining_differences, key_attribute_changes, key_user_changes,
+    remaining_differences,
+};
+use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm};
+use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::session::Session;
+use crate::ui::sanitize::shown;
+use client::{Coverage, Key};
+use protocol::compare::UserFingerprint;
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
+
+#[derive(Args)]
+pub(in crate::tools::cli) struct Replicate {
+    /// Key to replicate: key-reference=0x…, or attr.NAME=VALUE conditions that must all match
+    #[arg(long, required = true, num_args = 0..)]
+    filter: Vec<Condition>,
+    /// ID of the source cluster
+    #[arg(long)]
+    source_cluster_id: String,
+    /// ID of the destination cluster, a clone of the source
+    #[arg(long)]
+    destination_cluster_id: String,
+}
+
+/// A key's version on each HSM of a cluster that has the key, by the HSM's number.
+type Versions = BTreeMap<usize, KeyVersion>;
+
+impl Replicate {
+    pub(in crate::tools::cli) fn clusters(&self) -> Vec<Option<String>> {
+        vec![Some(self.source_cluster_id.clone()), Some(self.destination_cluster_id.clone())]
+    }
+
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        Condition::require_any(&self.filter)?;
+
+        session.choose(Some(&self.source_cluster_id))?;
+        session.connect()?;
+        let key = Condition::single(session, &self.filter)?;
+        let masked_objects = session
+            .run(async |cluster| cluster.send_to_all(&[&key], ExtractKey { handle: key.handle }).await)?;
+        if masked_objects.len() < session.cluster().members().len() {
+            return Err(CliError::new("The selected key is not synchronized throughout the cluster"));
+        }
+        let (source_hsm, object) =
+            masked_objects.into_iter().next().ok_or_else(|| CliError::new("No HSM has the key"))?;
+        let original = read_versions(session, &key).remove(&source_hsm);
+        let source_users = UsersByHsm::read(session);
+
+        session.choose(Some(&self.destination_cluster_id))?;
+        session.connect()?;
+        let earlier = read_versions(session, &key);
+        session.insert(
+            "Key",
+            InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Replace },
+            Coverage::Reachable,
+        )?;
+
+        let names = UserNames::of(session)?;
+        // If an admin copies a key that the destination did not have, the copy replaces nothing and equals the
+        // original. Then there is no need to read the copies.
+        let needs_comparison = session.is_crypto_user() || !earlier.is_empty();
+        let copies = if needs_comparison { read_versions(session, &key) } else { Versions::new() };
+        self.warn_of_replacement(session, &key, &names, &earlier, &copies);
+        if let Some(original) = &original {
+            self.warn_of_differences(session, &key, original, &copies);
+            self.warn_of_other_credentials(session, &key, original, source_users.on(source_hsm));
+        }
+
+        let key = match view(session, &names, &key) {
+            // HSMs of earlier releases show an admin no attributes.
+            Err(_) if !session.is_crypto_user() => None,
+            viewed => viewed?,
+        };
+        success(KeyAndMessage { key, message: "Successfully replicated key" })
+    }
+
+    /// Warns of what the copy has changed in a key that the destination already had.
+    fn warn_of_replacement(
+        &self,
+        session: &mut Session<'_>,
+        key: &Key,
+        names: &UserNames,
+        earlier: &Versions,
+        copies: &Versions,
+    ) {
+        let mut replaced = HsmsByFinding::new();
+        for (number, old) in earlier {
+            let Some(new) = copies.get(number) else { continue };
+            let mut changes = key_user_changes(&names.of_key(*number, old), &names.of_key(*number, new));
+            changes.extend(key_attribute_changes(old, new));
+            if !changes.is_empty() {
+                replaced.add(*number, changes.join("; "));
+            }
+        }
+
+        replaced.warn(session, &self.destination_cluster_id, |changes, place| {
+            format!("The copy has replaced key {} on {place}, which {changes}", reference(key.handle))
+        });
+    }
+
+    /// Warns of the attributes and the quorum value (M value) in which the copies still differ from the original.
+    fn warn_of_differences(
+        &self,
+        session: &mut Session<'_>,
+        key: &Key,
+        original: &KeyVersion,
+        copies: &Versions,
+    ) {
+        let Some(copier) = session.account() else { return };
+        let source = &self.source_cluster_id;
+
+        let mut differing = HsmsByFinding::new();
+        for (number, copy) in copies {
+            let Some(differences) = remaining_differences(original, copy) else { continue };
+            let mut lines = vec![differences];
+            lines.extend(explain_remaining_differences(original, copy, copier.user_type, source));
+            differing.add(*number, lines.join("\n"));
+        }
+
+        differing.warn(session, &self.destination_cluster_id, |differences, place| {
+            format!("Key {} on {place} still differs from {source}: {differences}", reference(key.handle))
+        });
+    }
+
+    /// Warns of the key's users who have another password on the destination. The copy can then be used with a password
+    /// that the source has retired. `source_users` is empty unless an admin is logged in on the source.
+    fn warn_of_other_credentials(
+        &self,
+        session: &mut Session<'_>,
+        key: &Key,
+        (description, _): &KeyVersion,
+        source_users: &[UserFingerprint],
+    ) {
+        if source_users.is_empty() {
+            return;
+        }
+        let Self { source_cluster_id: source, destination_cluster_id: destination, .. } = self;
+        let destination_users = UsersByHsm::read(session);
+
+        for user in source_users {
+            let can_use_key = user.id == description.owner || description.shared_with.contains(&user.id);
+            if !can_use_key {
+                continue;
+            }
+            let Some(on_source) = &user.details else { continue };
+
+            let mut mismatches = HsmsByFinding::new();
+            for (number, on_destination) in destination_users.details(user.user_type, &user.name) {
+                if let Some(verb) = Passwords::compare(on_source, on_destination).mismatch_verb() {
+                    mismatches.add(number, verb);
+                }
+            }
+
+            let name = shown(&user.name);
+            mismatches.warn(session, destination, |verb, place| {
+                format!(
+                    "crypto-user {name}, who can use key {}, {verb} different credentials on {place}; if those on \
+                     {source} are right: user replicate --username {name} --role crypto-user --source-cluster-id \
+                     {source} --destination-cluster-id {destination}",
+                    reference(key.handle)
+                )
+            });
+        }
+    }
+}
+
+/// Reads a key on the HSMs of the selected cluster. The result only serves warnings, so it is empty if the console
+/// shows none.
+fn read_versions(session: &mut Session<'_>, key: &Key) -> Versions {
+    if !session.wants_diagnostics() {
+        return Versions::new();
+    }
+    session.wait(async |cluster| cluster.inspect_uncounted(key).await).into_iter().collect()
+}

@@ -1,0 +1,244 @@
+//! The `user` commands of `cloudhsm-cli`, which manage the accounts of a cluster. Each HSM has its own copy of every
+//! account, so a command may find a user on only some of the HSMs.
+
+mod list;
+mod mfa;
+mod repeat;
+mod replicate;
+
+use std::collections::BTreeMap;
+
+use clap::{Args, Subcommand};
+
+use super::approval::ApprovalOption;
+use super::login::{Role, User, role};
+use super::password;
+use super::response::{CliError, CliResult, success};
+use super::session::Session;
+use crate::tools::advice::similar_user;
+use crate::tools::outcome::Effect;
+use crate::ui::sanitize::shown;
+use client::Error;
+use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
+use protocol::{Refusal, Secret};
+use repeat::own_account_advice;
+use replicate::Replicate;
+
+pub(super) use repeat::check_password;
+
+/// `user`
+#[derive(Subcommand)]
+pub enum Command {
+    /// Create a user
+    Create(Create),
+    /// Delete a user who owns no keys
+    Delete(Delete),
+    /// List all users
+    List,
+    /// Change a user's password, which also unlocks the user
+    ChangePassword(ChangePasswordCommand),
+    /// Set up or remove multi-factor authentication (MFA)
+    #[command(subcommand)]
+    ChangeMfa(mfa::Command),
+    /// Register a public key for quorum authentication
+    #[command(subcommand)]
+    ChangeQuorum(mfa::Quorum),
+    /// Replicate a user to a cloned cluster
+    Replicate(Replicate),
+}
+
+/// The options that name a user and the user's role.
+#[derive(Args)]
+pub(super) struct UserOptions {
+    /// User name
+    #[arg(long)]
+    pub(super) username: String,
+    /// Role of the user
+    #[arg(long)]
+    pub(super) role: Role,
+}
+
+impl UserOptions {
+    /// Returns the user as a command's JSON output shows it.
+    pub(super) fn shown(&self) -> User {
+        User::new(&self.username, self.role.user_type())
+    }
+
+    fn is(&self, user: &UserRow) -> bool {
+        user.user_type == self.role.user_type() && user.name.eq_ignore_ascii_case(&self.username)
+    }
+
+    /// Returns the user's entry on each HSM that responds, by the HSM's number. The entry is `None` if that HSM lacks
+    /// the user.
+    pub(super) fn look_up(
+        &self,
+        session: &mut Session<'_>,
+    ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
+        Ok(self.entries(session.send_to_all(ListUsers)?))
+    }
+
+    /// Works like [`look_up`](Self::look_up) for a user who should exist, and suggests a similar name if no HSM has the
+    /// user.
+    fn look_up_existing(
+        &self,
+        session: &mut Session<'_>,
+    ) -> Result<BTreeMap<usize, Option<UserRow>>, CliError> {
+        let lists = session.send_to_all(ListUsers)?;
+        let users = || lists.iter().flat_map(|(_, users)| users);
+        if let Some(other) =
+            similar_user(users(), &self.username).filter(|_| !users().any(|user| self.is(user)))
+        {
+            session.console.hint(&format!("Did you mean {} {}?", role(other.user_type), shown(&other.name)));
+        }
+        Ok(self.entries(lists))
+    }
+
+    fn entries(&self, lists: Vec<(usize, Vec<UserRow>)>) -> BTreeMap<usize, Option<UserRow>> {
+        let find_user = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
+        lists.into_iter().map(|(number, users)| (number, find_user(users))).collect()
+    }
+}
+
+#[derive(Args)]
+pub(super) struct Create {
+    #[command(flatten)]
+    user: UserOptions,
+    /// Password; prompted for if omitted
+    #[arg(long, value_parser = password::parse)]
+    password: Option<Secret>,
+    #[command(flatten)]
+    approval_option: ApprovalOption,
+}
+
+#[derive(Args)]
+pub(super) struct Delete {
+    #[command(flatten)]
+    user: UserOptions,
+    #[command(flatten)]
+    approval_option: ApprovalOption,
+}
+
+#[derive(Args)]
+pub(super) struct ChangePasswordCommand {
+    #[command(flatten)]
+    user: UserOptions,
+    /// New password; prompted for if omitted
+    #[arg(long, value_parser = password::parse)]
+    password: Option<Secret>,
+    #[command(flatten)]
+    approval_option: ApprovalOption,
+    /// Also remove MFA, and with it the quorum public key
+    #[arg(long, value_name = "true", num_args = 0..=1, default_missing_value = "true")]
+    deregister_mfa: Option<bool>,
+    /// Also remove the quorum public key
+    #[arg(long, value_name = "true", num_args = 0..=1, default_missing_value = "true")]
+    deregister_quorum: Option<bool>,
+}
+
+impl Command {
+    /// Returns whether the command works without a login.
+    pub(super) fn is_public(&self) -> bool {
+        matches!(self, Self::List)
+    }
+
+    pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
+        // `replicate` connects by itself, to the two clusters that its options name.
+        if let Self::Replicate(replicate) = self {
+            return replicate.run(session);
+        }
+        session.connect()?;
+        match self {
+            Self::Create(create) => create.run(session),
+            Self::Delete(delete) => delete.run(session),
+            Self::List => list::run(session),
+            Self::ChangePassword(change) => change.run(session),
+            Self::ChangeMfa(command) => command.run(session),
+            Self::ChangeQuorum(command) => command.run(session),
+            Self::Replicate(replicate) => replicate.run(session),
+        }
+    }
+}
+
+impl Create {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        if !is_name(&self.user.username) {
+            return Err(CliError::new("A username has 1 to 31 letters, digits and _"));
+        }
+        let password = password::new(session, self.password)?;
+        self.approval_option.submit(session)?;
+        // An earlier attempt may have created the user on only some HSMs. If the user has the same password there, this
+        // command creates the user on the other HSMs.
+        let found = self.user.look_up(session)?;
+        let hsms_with_user = hsms_where(&found, Option::is_some);
+        if hsms_with_user == session.cluster().members() {
+            return Err(Refusal::UserExists.into());
+        }
+        for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
+            check_password(session, number, user, &password)?;
+        }
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.to_lowercase();
+        session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
+        session.change(&hsms_with_user, CreateUser { user_type, name, password, second_factor: None })?;
+        success(self.user.shown())
+    }
+}
+
+impl Delete {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        self.approval_option.submit(session)?;
+        let found = self.user.look_up(session)?;
+        let hsms_without_user = hsms_where(&found, Option::is_none);
+        if hsms_without_user == session.cluster().members() {
+            return Err(Refusal::NoSuchUser.into());
+        }
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.clone();
+        session.change(&hsms_without_user, DeleteUser { user_type, name })?;
+        success(self.user.shown())
+    }
+}
+
+impl ChangePasswordCommand {
+    fn run(self, session: &mut Session<'_>) -> CliResult {
+        let found = self.user.look_up_existing(session)?;
+        let on_any_hsm = |is_true: fn(&UserRow) -> bool| found.values().flatten().any(is_true);
+        if on_any_hsm(|user| user.second_factor) && self.deregister_mfa != Some(true) {
+            return Err(CliError::new(
+                "The user has a second factor: change both with user change-mfa token-sign, or remove it with --deregister-mfa",
+            ));
+        }
+        if self.deregister_quorum == Some(true) && on_any_hsm(|user| user.quorum_key && !user.second_factor) {
+            return Err(CliError::new(
+                "An HSM keeps a user's key for approvals until another is registered; leave out --deregister-quorum",
+            ));
+        }
+        let password = password::new(session, self.password)?;
+        self.approval_option.submit(session)?;
+        let user_type = self.user.role.user_type();
+        let name = self.user.username.clone();
+        session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
+        change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
+        success(self.user.shown())
+    }
+}
+
+/// Changes a password on all HSMs. If users change their own password and the change misses an HSM, the error tells
+/// them not to repeat the command.
+fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {
+    let coverage = session.coverage;
+    let own_advice = own_account_advice(session, &change);
+
+    match (session.wait(async |cluster| cluster.change_password(change, coverage).await), own_advice) {
+        (Err(Error::Partial { done, missed }), Some(advice)) => Err(CliError::partial(done, &missed, advice)),
+        (changed, _) => changed.map_err(|error| session.describe(error, &[])),
+    }
+}
+
+/// Returns the numbers of the HSMs whose entry for the user satisfies a predicate.
+fn hsms_where(
+    found: &BTreeMap<usize, Option<UserRow>>,
+    is_selected: fn(&Option<UserRow>) -> bool,
+) -> Vec<usize> {
+    found.iter().filter(|(_, user)| is_selected(user)).map(|(number, _)| *number).collect()
+}

@@ -1,0 +1,292 @@
+//! Advice after `compareHSM`, on how to make the other servers match the *source*: the server whose users and keys the
+//! operator has declared to be right. No suggested step changes the source.
+//!
+//! `compareHSM` itself prints a plan, which is a list of copy commands. Scripts may run that plan unattended, so it
+//! removes nothing, and removals appear only in this advice.
+//!
+//! The console's servers can belong to several clusters, such as an original and its clone. This file suggests the
+//! removals from clusters other than the source's. In the source's own cluster, removals need more care, because
+//! replication carries each change of a key to the source as well; see [`own_cluster`](super::own_cluster).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::steps::{Steps, on_each};
+use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS};
+use crate::tools::cmu::Session;
+use crate::tools::cmu::compare::others::OtherDifference;
+use crate::tools::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, format_servers};
+use crate::ui::plural::counted;
+use protocol::key::KeyHandle;
+
+/// The advice if the operator has named no source. If only some servers have a user or key, the console cannot tell
+/// whether those servers have missed its deletion, or the others have missed its creation.
+pub(in crate::tools::cmu) const NO_SOURCE: &str =
+    "You must choose the source, the server whose users and keys are right: compareHSM <source-server>";
+
+/// The advice for users who cannot be deleted yet, because they own keys.
+pub(super) const KEYS_FIRST: &str = "Keys must go before their owner. List them first, with listKeys, since others may use them. If \
+    the owner has left, a CO can take over the account on those servers with changePswd.";
+
+/// The maximum number of users and keys whose removal is spelled out if the advice has to fit a screen.
+const MAX_ON_SCREEN: usize = 8;
+
+/// The result of a comparison with a source.
+pub(in crate::tools::cmu) struct Comparison<'a> {
+    pub(in crate::tools::cmu) source: usize,
+    /// The users and keys of each server.
+    pub(in crate::tools::cmu) inventories: &'a Inventories,
+    /// The copies that each of the other servers needs.
+    pub(in crate::tools::cmu) plans: &'a [CopyPlan],
+    /// The differences in stored certificates and mutual TLS.
+    pub(in crate::tools::cmu) others: &'a [OtherDifference],
+    /// The labels with which the advice names keys.
+    pub(in crate::tools::cmu) labels: &'a Labels,
+    /// Whether the advice has to fit a screen.
+    pub(in crate::tools::cmu) is_brief: bool,
+    /// Whether the plan was too long for the screen, so that `compareHSM` has suggested `syncHSM all` already.
+    pub(in crate::tools::cmu) is_plan_condensed: bool,
+}
+
+/// The users and keys that some servers would have to lose in order to match the source. In the source's cluster, that
+/// is what the source lacks. In another cluster, it is what all servers of the source's cluster lack.
+///
+/// A key does not count as surplus if the source has a different key with the same handle. The advice would be
+/// `deleteKey` with that handle. If the operator ran it on the source's cluster by mistake, it would delete the
+/// source's key.
+#[derive(Default)]
+pub(super) struct Surplus<'a> {
+    /// The servers that have each user.
+    pub(super) users: BTreeMap<&'a Name, Vec<usize>>,
+    /// The keys of each owner.
+    pub(super) keys: BTreeMap<&'a Name, BTreeSet<KeyHandle>>,
+}
+
+impl Surplus<'_> {
+    /// Returns whether a surplus user owns a surplus key.
+    pub(super) fn has_user_with_keys(&self) -> bool {
+        self.keys.keys().any(|owner| self.users.contains_key(owner))
+    }
+
+    fn key_count(&self) -> usize {
+        self.keys.values().map(BTreeSet::len).sum()
+    }
+}
+
+impl Comparison<'_> {
+    /// Returns the hints, in the order in which to follow them. A user who owns keys cannot be deleted, so the removal
+    /// of users comes last. Before that, the copies give each of the source's keys its right owner, and the surplus
+    /// keys are removed.
+    pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
+        let source = self.source;
+        let mut hints = Vec::new();
+        let are_all_compared = self.inventories.missing.is_empty();
+        let can_copy = are_all_compared && !self.plans.iter().all(CopyPlan::is_empty);
+        if can_copy && !self.is_plan_condensed {
+            let steps = Steps::new(session).on_server(source, "syncHSM all").text();
+            hints.push(format!("To make the others match server {source}: {steps}"));
+        }
+        hints.extend(self.unlock_hints(session));
+
+        let (with_source, other_clusters): (Vec<_>, Vec<_>) =
+            session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
+        // Only one cluster contains the source.
+        let source_cluster = with_source.concat();
+        hints.extend(self.within_cluster(session, &source_cluster));
+
+        let surpluses: Vec<_> =
+            other_clusters.iter().map(|cluster| self.surplus(&source_cluster, cluster)).collect();
+        let mut removals = Vec::new();
+        for (cluster, surplus) in other_clusters.iter().zip(&surpluses) {
+            removals.extend(self.removal_hints(session, surplus, cluster));
+            removals.extend(self.others.iter().filter_map(|other| other.removal(&source_cluster, cluster)));
+        }
+
+        if !removals.is_empty() {
+            hints.push(format!(
+                "What only another cluster has was deleted on server {source}, or never was there. Keep what is still needed."
+            ));
+        }
+        if surpluses.iter().any(Surplus::has_user_with_keys) && !hints.iter().any(|hint| hint == KEYS_FIRST) {
+            hints.push(KEYS_FIRST.to_owned());
+        }
+        hints.extend(removals);
+        hints
+    }
+
+    /// Returns a hint for each user who would stay locked out on some servers. The hint unlocks the user in server
+    /// mode, because `changePswd` in global mode would reach the source too.
+    fn unlock_hints(&self, session: &Session<'_>) -> Vec<String> {
+        // Group the servers by the locked user, and by whether that user has a second factor there, for which
+        // `changePswd` needs another option.
+        let mut locked = BTreeMap::<(&Name, bool), Vec<usize>>::new();
+        for plan in self.plans {
+            let Some(destination) = self.inventories.of(plan.destination) else { continue };
+            for name in self.still_locked(plan) {
+                let has_second_factor = destination.is_co_with_second_factor(name);
+                locked.entry((name, has_second_factor)).or_default().push(plan.destination);
+            }
+        }
+
+        let mut hints = Vec::new();
+        for ((name, has_second_factor), numbers) in locked {
+            let mut line = format!("changePswd {} {} -hpswd", name.user_type, name.word());
+            if has_second_factor {
+                line = format!("{line} {SECOND_FACTOR_OPTION}");
+            }
+            hints.push(format!(
+                "To unlock {name} on {}, set the same {} again: {}",
+                format_servers(&numbers),
+                session.secret_word(),
+                on_each(session, &numbers, &[line])
+            ));
+            if has_second_factor {
+                hints.push(WHO_SIGNS.to_owned());
+            }
+        }
+        hints
+    }
+
+    /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does not
+    /// overwrite with the source's unlocked version.
+    fn still_locked(&self, plan: &CopyPlan) -> Vec<&Name> {
+        let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(plan.destination))
+        else {
+            return Vec::new();
+        };
+        let stays_locked = |name: &&Name| {
+            from.details(name)
+                .zip(to.details(name))
+                .is_some_and(|(on_source, on_destination)| on_destination.locked && !on_source.locked)
+                && !plan.users.iter().any(|(_, copied, _)| copied == *name)
+        };
+        to.users.keys().filter(stays_locked).collect()
+    }
+
+    /// Returns whether there is room to spell out the removal of a surplus.
+    pub(super) fn has_room_for(&self, surplus: &Surplus<'_>) -> bool {
+        !self.is_brief || surplus.users.len().saturating_add(surplus.key_count()) <= MAX_ON_SCREEN
+    }
+
+    /// Returns the hints that remove a surplus from the servers of a cluster other than the source's.
+    fn removal_hints(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
+        if !self.has_room_for(surplus) {
+            return vec![format!(
+                "For the commands that remove {} and {} from {}: compareHSM full {}",
+                counted(surplus.users.len(), "user"),
+                counted(surplus.key_count(), "key"),
+                format_servers(cluster),
+                self.source
+            )];
+        }
+        let mut hints = Vec::new();
+        // Owners who are copied only in order to delete their keys. Those copies are removed again at the end.
+        let mut temporary_owners = BTreeMap::new();
+        for owner in surplus.keys.keys() {
+            if let Some((hint, destinations)) = self.owner_copy(session, owner, cluster) {
+                hints.push(hint);
+                temporary_owners.insert(*owner, destinations);
+            }
+        }
+        hints.extend(self.key_removals(session, surplus, cluster));
+        hints.extend(user_removals(session, &surplus.users));
+        hints.extend(user_removals(session, &temporary_owners));
+        hints
+    }
+
+    /// To delete keys, their owner has to log in with `key_mgmt_util`, which logs in on all servers of the cluster. If
+    /// some of those servers lack the owner, this function returns the hint that copies the owner there, together with
+    /// the numbers of those servers.
+    ///
+    /// If the source has the owner, no hint is needed, because the plan makes the copy.
+    fn owner_copy(
+        &self,
+        session: &Session<'_>,
+        owner: &Name,
+        cluster: &[usize],
+    ) -> Option<(String, Vec<usize>)> {
+        // This is `None` for a server that was not compared.
+        let has_owner = |number: usize| Some(self.inventories.of(number)?.users.contains_key(owner));
+        let donor = cluster.iter().copied().find(|number| has_owner(*number) == Some(true))?;
+        let lacking: Vec<_> =
+            cluster.iter().copied().filter(|number| has_owner(*number) == Some(false)).collect();
+        if lacking.is_empty() || has_owner(self.source)? {
+            return None;
+        }
+        let mut steps = Steps::new(session);
+        for number in &lacking {
+            steps = steps.on_server(donor, format!("syncUser {owner} {number}"));
+        }
+        let steps = steps.text();
+        Some((
+            format!(
+                "To delete keys, their owner {owner} must first be on {} too: {steps}",
+                format_servers(&lacking)
+            ),
+            lacking,
+        ))
+    }
+
+    /// Returns the users and keys that a server of `cluster` has, and no server of `baseline` has.
+    pub(super) fn surplus(&self, baseline: &[usize], cluster: &[usize]) -> Surplus<'_> {
+        let baseline: Vec<&Inventory> =
+            baseline.iter().filter_map(|number| self.inventories.of(*number)).collect();
+        let baseline_handles: BTreeSet<_> =
+            baseline.iter().flat_map(|inventory| inventory.keys.iter()).map(|key| key.handle).collect();
+        let is_surplus = |name: &&Name| !baseline.iter().any(|inventory| inventory.users.contains_key(*name));
+        let mut surplus = Surplus::default();
+        for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
+            // If a CU has run `compareHSM`, only keys were compared.
+            if self.inventories.crypto_user.is_none() {
+                for name in inventory.users.keys().filter(is_surplus) {
+                    surplus.users.entry(name).or_default().push(inventory.number);
+                }
+            }
+            for key in inventory.keys.iter().filter(|key| !baseline_handles.contains(&key.handle)) {
+                let Some(owner) = inventory.owner(key) else { continue };
+                surplus.keys.entry(owner).or_default().insert(key.handle);
+            }
+        }
+        surplus
+    }
+
+    fn key_removals(&self, session: &Session<'_>, surplus: &Surplus<'_>, cluster: &[usize]) -> Vec<String> {
+        let mut hints = Vec::new();
+        for (owner, handles) in &surplus.keys {
+            let name = owner.word();
+            let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
+            let how = if session.console.screen().is_some() {
+                // A person is reading, and might paste the command lines of `key_mgmt_util` into this console, where
+                // they do not work. So the advice only names the command.
+                "uses deleteKey in key_mgmt_util, on that cluster.".to_owned()
+            } else {
+                let deletions: String =
+                    handles.iter().map(|handle| format!(", then deleteKey -k {handle}")).collect();
+                format!("runs key_mgmt_util on that cluster: loginHSM -u CU -s {name} -hpswd{deletions}")
+            };
+            hints.push(format!("To remove {keys} from {}, the owner {name} {how}", format_servers(cluster)));
+        }
+        hints
+    }
+}
+
+/// Returns the hints that delete each user from the given servers. Users who are on the same servers share one hint.
+fn user_removals(session: &Session<'_>, users: &BTreeMap<&Name, Vec<usize>>) -> Vec<String> {
+    let mut groups = BTreeMap::<&[usize], Vec<Name>>::new();
+    for (name, numbers) in users {
+        groups.entry(numbers).or_default().push(Name::clone(name));
+    }
+    let removal = |(numbers, names): (&[usize], Vec<Name>)| {
+        let lines: Vec<_> = names.iter().map(delete_user_line).collect();
+        format!(
+            "To remove {} from {}: {}",
+            Items::Users(names).text(),
+            format_servers(numbers),
+            on_each(session, numbers, &lines)
+        )
+    };
+    groups.into_iter().map(removal).collect()
+}
+
+pub(super) fn delete_user_line(name: &Name) -> String {
+    format!("deleteUser {} {}", name.user_type, name.word())
+}

@@ -1,0 +1,49 @@
+//! The `closeSessions` command.
+
+use crate::tools::cmu::arguments::rules::check_known_type;
+use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
+use crate::tools::cmu::fan_out::change::Change;
+use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::Permission;
+use protocol::user::{EndSessions, UserType};
+
+pub(super) static COMMAND: Command = Command {
+    name: "closeSessions",
+    arguments: &[USER_TYPE, USER_NAME],
+    summary: "Log a user out everywhere",
+    description: "\
+Logs a user out of all sessions except your own, on every server, or in server mode on the selected one. The session
+keys of those sessions are deleted.
+
+changePswd and deleteUser fail while the user is logged in, so run this command first to lock out someone who has
+stolen a password. AWS's CMU does not have this command.
+
+An application that uses the OpenSSL engine or provider logs in again at its next operation. To change its password,
+stop the application first, or send closeSessions and changePswd in one script.",
+    example: "closeSessions CU alice",
+    permission: Some(Permission::of::<EndSessions>()),
+    build: |args| {
+        let type_word = args.text(&USER_TYPE)?;
+        let name = args.text(&USER_NAME)?;
+        Ok(Box::new(CloseSessions { type_word, name }))
+    },
+};
+
+struct CloseSessions {
+    type_word: String,
+    name: String,
+}
+
+impl Action for CloseSessions {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let Self { type_word, name } = *self;
+        let repeat_line = format!("closeSessions {type_word} {name}");
+        let operation = EndSessions { user_type: UserType::parse(&type_word), name };
+        let verify_command = "listUsers";
+        Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation)
+    }
+
+    fn check(&self, _: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_known_type(&self.type_word)
+    }
+}

@@ -1,0 +1,355 @@
+//! The `compareHSM` command.
+//!
+//! The command fetches each server's *inventory*, which lists its users and keys, and prints the differences. Given a
+//! source server, it also prints a *plan*: the commands that would make the other servers match the source.
+//!
+//! The command also compares *settings*: stored certificates, mutual TLS, and the numbers of approvals that operations
+//! need (M values). A plan does not cover settings.
+
+use serde_json::{Value, json};
+
+use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
+use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
+use crate::tools::cmu::compare::others::{self, SettingDifferences};
+use crate::tools::cmu::compare::{
+    self, CopyPlan, Difference, Inventories, Items, Labels, Name, NotCompared, Selection, Skipped,
+    fetch_inventories, find_differences, format_differences, format_for_screen, format_servers, plan_copies,
+};
+use crate::tools::cmu::fan_out::members::warn_of_unlisted;
+use crate::tools::cmu::session::no_such_server;
+use crate::tools::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::{Argument, ParsedArgs, Permission};
+use crate::tools::sdk3::OutputFile;
+use crate::ui::{Screen, rows};
+use client::cluster::ServerError;
+use protocol::Refusal;
+use protocol::compare::PrintKeys;
+
+pub(super) static COMMAND: Command = Command {
+    name: "compareHSM",
+    arguments: &[FULL, SOURCE_SERVER, OUTPUT_FILE],
+    summary: "Show how the users and keys of the HSMs differ",
+    description: "\
+Compares the users and keys of all servers, and shows what differs and where. Nothing is changed. A CO compares all
+users and keys; a CU compares only their own keys.
+
+Users are compared by credentials, second factor, registered key and lock state. Keys are compared by value, owner,
+sharing, attributes and quorum. Stored certificates, trust anchors and user IDs are compared too. Letters stand for
+values that are not shown. If the differences do not fit the screen, they are summarized; add full to list them all.
+Scripts always get the full list.
+
+A CO also compares the M values of services 3 and 4, and the cluster quorum. Counts of failed logins, the cluster
+type and audit logs are not compared.
+
+With a source server, the command also prints the commands that make the other servers match it, and lists what
+needs manual repair. These commands delete nothing. With an output file, they are written to that file. Run them
+after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
+
+The HSMs of one cluster replicate keys and certificates automatically. A key that they cannot merge is marked until
+you repair it with syncKey or syncHSM. For different keys with one handle, see the manual's recovery.md.
+
+Credentials are compared by keyed hashes, whose key never leaves the HSMs, so they cannot be used to guess
+passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed with
+another cost or kind of salt counts as different (different hash parameters) until it is changed or copied.
+
+The exit code is 4 if anything other than a user ID differs.",
+    example: "compareHSM 0",
+    permission: Some(Permission::of::<PrintKeys>()),
+    build: |args| {
+        let is_full = args.has(&FULL);
+        let source = args.optional_value(&SOURCE_SERVER, ParsedArgs::number)?;
+        Ok(Box::new(CompareHsm { is_full, source, file: args.optional_value(&OUTPUT_FILE, OutputFile::parse)? }))
+    },
+};
+
+const FULL: Argument = Argument::switch("full");
+
+/// The hint for M values that differ. Once an M value is set on a server, further repairs there may need approvals. So
+/// the hint gives the order of the repairs, and suggests no `setMValue` command.
+const QUORUM_ORDER: &str = "A quorum cannot be turned off. Repair in the order of the manual's quorum.md: users and \
+    their registered keys first, service 4 last.";
+
+const IN_SERVER_MODE: &str = "in server mode there is only one server; use exit first";
+
+/// If no plan is printed, the differences may fill the screen except for this many rows, which are for other messages.
+const ROWS_FOR_MESSAGES: usize = 8;
+
+struct CompareHsm {
+    /// Whether to list all differences even if they do not fit the screen. Scripts always get all of them.
+    is_full: bool,
+    source: Option<usize>,
+    file: Option<OutputFile>,
+}
+
+impl Action for CompareHsm {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        if session.pinned.is_some() {
+            return Err(Stop::failed(IN_SERVER_MODE));
+        }
+        let source = self.source;
+        if let Some(number) = source.filter(|number| session.server(*number).is_none()) {
+            return Err(no_such_server(session, number));
+        }
+
+        let scope = session.scope();
+        let mut inventories = fetch_inventories(session, &scope, source)?;
+        let settings = others::compare_settings(session, &mut inventories)?;
+
+        let screen = self.available_screen(session);
+        let differences = find_differences(&Vec::from_iter(&inventories.compared));
+        let labels =
+            Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
+        print_differences(session, &differences, &labels, screen);
+        let users_and_keys_result = print_conclusion(session, &inventories, &differences, &settings);
+
+        // Only a person at a terminal has seen the keys' labels among the differences. Otherwise a hint lists them.
+        let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
+
+        if let Some(source) = source {
+            let plans = plan_copies_from(session, &inventories, source)?;
+            session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
+            let full_plan = plan_text(source, &plans, "");
+            let is_plan_condensed = self.file.is_none()
+                && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
+            hints.extend(self.unintended_file_hint(source));
+            let text = match self.file {
+                // The file is meant to be run, so its remarks become comments.
+                Some(file) => file.write(&plan_text(source, &plans, "# "))?,
+                None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans)),
+                None => format!("\n{full_plan}"),
+            };
+            session.console.list(&text);
+
+            let comparison = Comparison {
+                source,
+                inventories: &inventories,
+                plans: &plans,
+                others: &settings.certificates,
+                labels: &labels,
+                is_brief: screen.is_some(),
+                is_plan_condensed,
+            };
+            hints.extend(comparison.advice(session));
+        } else if matches!(users_and_keys_result, Err(Stop::Different)) {
+            hints.push(NO_SOURCE.to_owned());
+        }
+
+        if !differences.is_empty() || !settings.certificates.is_empty() {
+            // If the servers form several clusters, say which servers belong together.
+            session.hint_at_clusters();
+        }
+        hints.iter().for_each(|hint| session.console.hint(hint));
+        warn_of_unlisted(session, "Not compared");
+
+        // The closing lines about settings are printed even if the command has failed already.
+        users_and_keys_result.and(conclude_settings(session, &settings))
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        if check.mode == Mode::Server { Err(Stop::failed(IN_SERVER_MODE)) } else { Ok(()) }
+    }
+}
+
+impl CompareHsm {
+    /// Returns the space beyond which the differences are summarized, and so is the plan. `None` sets no limit.
+    fn available_screen(&self, session: &Session<'_>) -> Option<Screen> {
+        if self.is_full {
+            return None;
+        }
+        let screen = session.console.screen()?;
+        // With a source, the differences and the plan get half of the screen each.
+        let rows = if self.source.is_some() {
+            screen.rows / 2
+        } else {
+            screen.rows.saturating_sub(ROWS_FOR_MESSAGES)
+        };
+        Some(Screen { rows, ..screen })
+    }
+
+    /// The word after the source names the output file. Returns a hint if that word was probably meant as something
+    /// else: as the option in `compareHSM 0 full`, or as the servers in `compareHSM 0 1` and `compareHSM 0 all`.
+    fn unintended_file_hint(&self, source: usize) -> Option<String> {
+        let word = self.file.as_ref()?.path();
+        if !self.is_full && word.eq_ignore_ascii_case("full") {
+            return Some(format!(
+                "After the source, full names a file. To list all differences: compareHSM full {source}"
+            ));
+        }
+
+        let resembles_servers = word == "all" || word.parse::<usize>().is_ok();
+        resembles_servers
+            .then(|| format!("After the source, {word} names a file. All servers are always compared."))
+    }
+}
+
+/// Prints a closing line for each kind of setting that differs, and fails if any setting differs.
+fn conclude_settings(session: &mut Session<'_>, settings: &SettingDifferences) -> Result<(), Stop> {
+    let SettingDifferences { certificates, quorums } = settings;
+    if !certificates.is_empty() {
+        session.console.print("compareHSM: certificates or mTLS settings differ\n");
+    }
+    if !quorums.is_empty() {
+        session.console.print("compareHSM: quorum values differ\n");
+        session.console.hint(QUORUM_ORDER);
+    }
+
+    if certificates.is_empty() && quorums.is_empty() {
+        return Ok(());
+    }
+    session.tally.note_differences();
+    Err(Stop::Different)
+}
+
+/// Prints the differences of users and keys, summarized if `screen` is too small for them.
+fn print_differences(
+    session: &mut Session<'_>,
+    differences: &[Difference],
+    labels: &Labels,
+    screen: Option<Screen>,
+) {
+    // Scripts and saved sessions rely on lines without the keys' labels, so only a person at a terminal gets labels.
+    let labels = if session.console.has_person() { labels } else { &Labels::default() };
+    let text = match screen {
+        None => format_differences(differences, labels),
+        Some(screen) => format_for_screen(differences, labels, screen),
+    };
+    session.console.list(&text);
+}
+
+/// Prints the differences of settings and user IDs, what was not compared, and the summary. Fails if a server was not
+/// compared, or if users or keys differ. Settings that differ fail the command later, in [`conclude_settings`].
+fn print_conclusion(
+    session: &mut Session<'_>,
+    inventories: &Inventories,
+    differences: &[Difference],
+    settings: &SettingDifferences,
+) -> Result<(), Stop> {
+    let id_differences = others::user_ids(inventories);
+    let other_differences: Vec<_> =
+        settings.certificates.iter().chain(&settings.quorums).chain(&id_differences).collect();
+    if !other_differences.is_empty() {
+        session.console.list(&other_differences.iter().map(|other| other.line()).collect::<String>());
+        session.tally.add_json_field("other_differences", || {
+            other_differences.iter().map(|other| other.row()).collect()
+        });
+    }
+
+    for (number, failure) in &inventories.missing {
+        let location = session.server(*number).map(ToString::to_string).unwrap_or_default();
+        let reason = match failure {
+            // A clone family is a cluster and its clones. Only servers of the same family can be compared.
+            NotCompared::Failed(ServerError::Refused(Refusal::MaskedObjectForeign)) => {
+                "it belongs to another clone family".to_owned()
+            }
+            other => other.to_string(),
+        };
+        session.console.print(&format!("Not compared: {location}: {reason}\n"));
+    }
+    let is_run_by_crypto_user = inventories.crypto_user.is_some();
+    if is_run_by_crypto_user {
+        session.console.print("Users and other users' keys were not compared: only a CO can do that.\n");
+    }
+
+    session.tally.add_json_field("differences", || json!(compare::json_rows(differences)));
+    for inventory in &inventories.compared {
+        let users = if inventory.shows_users() { json!(inventory.users.len()) } else { Value::Null };
+        session.tally.record_data(
+            inventory.number,
+            json!({ "compared_users": users, "compared_keys": inventory.keys.len() }),
+        );
+    }
+
+    session.console.print(&format_summary(inventories, differences.len()));
+    if !differences.is_empty() {
+        session.tally.note_differences();
+    }
+    if !inventories.missing.is_empty() {
+        return Err(Stop::Servers);
+    }
+    if differences.is_empty() { Ok(()) } else { Err(Stop::Different) }
+}
+
+fn format_summary(inventories: &Inventories, difference_count: usize) -> String {
+    let Inventories { compared, crypto_user, .. } = inventories;
+    let numbers: Vec<usize> = compared.iter().map(|inventory| inventory.number).collect();
+    let Some(first) = compared.first() else { return "compareHSM: no server was compared\n".to_owned() };
+    let location = format_servers(&numbers);
+    if numbers.len() == 1 {
+        return format!("compareHSM: there is nothing to compare {location} with\n");
+    }
+    if difference_count > 0 {
+        let verb = if difference_count == 1 { "differs" } else { "differ" };
+        return format!(
+            "compareHSM: {} {verb} on {location}\n",
+            format_count(difference_count, "user or key", "users and keys")
+        );
+    }
+    let keys = format_count(first.keys.len(), "key", "keys");
+    match crypto_user {
+        Some(name) => {
+            format!("compareHSM: {keys} of {name} {} the same on {location}\n", is_or_are(first.keys.len()))
+        }
+        None => {
+            let users = format_count(first.users.len(), "user", "users");
+            format!("compareHSM: {users} and {keys} are the same on {location}\n")
+        }
+    }
+}
+
+fn is_or_are(count: usize) -> &'static str {
+    if count == 1 { "is" } else { "are" }
+}
+
+fn format_count(number: usize, singular: &str, plural: &str) -> String {
+    format!("{number} {}", if number == 1 { singular } else { plural })
+}
+
+/// Plans the copies that make the other servers match the source.
+fn plan_copies_from(
+    session: &Session<'_>,
+    inventories: &Inventories,
+    source: usize,
+) -> Result<Vec<CopyPlan>, Stop> {
+    let Some(from) = inventories.of(source) else {
+        return Err(Stop::failed(format!("server {source}, the source, was not compared")));
+    };
+    let destinations = inventories.compared.iter().filter(|inventory| inventory.number != source);
+    let planned = destinations.map(|inventory| {
+        let login = session.server(inventory.number).and_then(|server| server.login());
+        let login = login.map(|who| Name::new(who.user_type, &who.name));
+        plan_copies(from, inventory, &Selection::Everything, login.as_ref())
+    });
+    Ok(planned.collect())
+}
+
+/// Like [`plan_text`], but for a screen that is too small for the plan. One `syncHSM all` replaces the commands that
+/// copy single users and keys.
+fn condensed_plan(source: usize, plans: &[CopyPlan]) -> String {
+    let skipped = skipped_lines(plans, "", Items::brief);
+    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")
+}
+
+/// Formats the commands to run. Each line that is not a command begins with `remark_prefix`.
+fn plan_text(source: usize, plans: &[CopyPlan], remark_prefix: &str) -> String {
+    let mut text = format!(
+        "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
+    );
+    let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
+    if lines.is_empty() {
+        text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
+    } else {
+        text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
+    }
+    text + &skipped_lines(plans, remark_prefix, Items::text)
+}
+
+/// Formats the lines about objects that need manual repair.
+fn skipped_lines(plans: &[CopyPlan], remark_prefix: &str, format_items: fn(&Items) -> String) -> String {
+    let line = |to: usize, Skipped { items, reason }: &Skipped| {
+        format!("{remark_prefix}Left on server {to}: {}: {reason}\n", format_items(items))
+    };
+    plans
+        .iter()
+        .flat_map(|plan| plan.skipped.iter().map(move |skipped| line(plan.destination, skipped)))
+        .collect()
+}

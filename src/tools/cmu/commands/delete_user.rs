@@ -1,0 +1,58 @@
+//! The `deleteUser` command.
+
+use crate::tools::cmu::arguments::rules::check_type;
+use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
+use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
+use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
+use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::Permission;
+use protocol::Refusal;
+use protocol::user::{self, UserType};
+
+pub(super) static COMMAND: Command = Command {
+    name: "deleteUser",
+    arguments: &[USER_TYPE, USER_NAME],
+    summary: "Delete a user",
+    description: "\
+Deletes a CO, a PRECO or a CU from every server, or in server mode from the selected one. A user who is logged in
+cannot be deleted. The command does not prompt for confirmation, but deletes nothing unless every server accepts the
+change.",
+    example: "deleteUser CU alice",
+    permission: Some(Permission::of::<user::DeleteUser>()),
+    build: |args| {
+        let type_word = args.text(&USER_TYPE)?;
+        let name = args.text(&USER_NAME)?;
+        Ok(Box::new(DeleteUser { type_word, name }))
+    },
+};
+
+struct DeleteUser {
+    type_word: String,
+    name: String,
+}
+
+impl Action for DeleteUser {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let Self { type_word, name } = *self;
+        let user_type = UserType::parse(&type_word);
+        check_type(session.console, user_type)?;
+        let repeat_line = format!("deleteUser {type_word} {name}");
+        let verify_command = "listUsers";
+        let operation = user::DeleteUser { user_type, name: name.clone() };
+        // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
+        Change {
+            heading: Some(format!("Deleting user {name}({type_word})")),
+            prompt: &RETRY_ROLL_BACK_IGNORE,
+            already_done: Some(AlreadyDone {
+                by_other_command: Refusal::NoSuchUser,
+                by_same_command: Refusal::DeletedAlready,
+            }),
+            ..Change::new(COMMAND.name, repeat_line, verify_command)
+        }
+        .run(session, operation)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_type(&check.script, UserType::parse(&self.type_word))
+    }
+}

@@ -1,0 +1,456 @@
+//! The `syncHSM` command.
+//!
+//! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies that
+//! each destination needs. After a dry run and a confirmation, it makes the copies. Finally it plans once more, to find
+//! out what still differs.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::tools::cmu::arguments::user_ref::UserRef;
+use crate::tools::cmu::arguments::{SERVER, USER_ID};
+use crate::tools::cmu::caution::confirm_with_banner;
+use crate::tools::cmu::compare::{
+    CopyPlan, Inventories, Labels, Name, Selection, fetch_inventories, format_preview, plan_copies,
+    warn_before_plan, warn_of_locked_cos, warn_of_renumbered_users,
+};
+use crate::tools::cmu::failure::{default_context, failure_lines};
+use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
+use crate::tools::cmu::fan_out::members::warn_of_unlisted;
+use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
+use crate::tools::cmu::session::no_such_server;
+use crate::tools::cmu::transfer::route::CopyRoute;
+use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
+use crate::tools::cmu::transfer::{TransferProgress, TransferResult, execute_plans};
+use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::{Argument, Permission};
+use client::cluster::{PreparedRequest, ServerError};
+use client::interrupt::Interrupt;
+use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
+use protocol::user::UserType;
+use protocol::{Operation, Refusal};
+
+pub(super) static COMMAND: Command = Command {
+    name: "syncHSM",
+    arguments: &[DESTINATION, CHOICE],
+    summary: "Copy all users and keys to other servers (server mode)",
+    description: "\
+Copies users and keys from the selected server to another server, or to all others. You can restrict this to users,
+to keys, or to the keys of one user, given by name or by ID on the selected server. You must be logged in on all of
+these servers. A CO can copy users and keys; a CU only their own keys.
+
+The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
+and prompts for confirmation. Users are copied before their keys, by the rules of syncUser and syncKey. Nothing is
+deleted, and a key is never replaced by a different key with the same handle. Objects that are already identical are
+skipped, so the command can be interrupted and run again.
+
+Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
+additional users and keys on it do not count.",
+    example: "syncHSM all",
+    permission: Some(Permission::of::<InsertKeys>()),
+    build: |args| {
+        let destination = if args.has(&ALL) { None } else { Some(args.number(&SERVER)?) };
+        let choice = if args.has(&USERS) {
+            SyncChoice::Users
+        } else if args.has(&KEYS) {
+            SyncChoice::Keys
+        } else {
+            args.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncChoice::Everything, SyncChoice::KeysOf)
+        };
+        Ok(Box::new(SyncHsm { destination, choice }))
+    },
+};
+
+const DESTINATION: Argument = SERVER.or(&[ALL]);
+const ALL: Argument = Argument::switch("all");
+const CHOICE: Argument = USER_ID.or(&[USERS, KEYS]).optional();
+const USERS: Argument = Argument::switch("users");
+const KEYS: Argument = Argument::switch("keys");
+
+struct SyncHsm {
+    /// The server to copy to, or `None` for all other servers.
+    destination: Option<usize>,
+    choice: SyncChoice,
+}
+
+/// What the command line asks to copy. [`SyncHsm::selection`] turns this into what is really copied.
+enum SyncChoice {
+    Everything,
+    Users,
+    Keys,
+    KeysOf(UserRef),
+}
+
+impl Action for SyncHsm {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let Some(source) = session.pinned else {
+            return Err(Stop::not_in_server_mode());
+        };
+        session.check_selection()?;
+        let destinations = self.destinations(session, source)?;
+        let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
+        // `selection` and `covered_users` depend on the inventories, and get their real values below.
+        let mut sync =
+            SyncRun { session, source, scope, selection: Selection::Everything, covered_users: Vec::new() };
+
+        let inventories = sync.compare_servers()?;
+        sync.selection = self.selection(sync.session, &inventories, source)?;
+
+        let plans = sync.plans(&inventories);
+        sync.covered_users = sync.selected_users(&inventories, &plans);
+        let count_before_dry_run = plans.len();
+        let plans = sync.dry_run(plans)?;
+        let covers_all_servers = inventories.missing.is_empty();
+
+        print_plans(sync.session, &plans);
+        warn_of_locked_cos(sync.session, &inventories, source, &plans);
+        sync.show_preview(&inventories, &plans);
+        // The copies need only the plans, and the final comparison fetches new inventories.
+        drop(inventories);
+
+        if plans.is_empty() {
+            // The dry run has failed for every destination.
+            return Err(Stop::Servers);
+        }
+        if plans.len() < count_before_dry_run {
+            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
+            sync.session.tally.note_differences();
+        }
+        if plans.iter().all(CopyPlan::is_empty) {
+            // There is nothing to copy, so the first comparison is also the final one.
+            let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
+            return sync.finish(&results, &plans, covers_all_servers);
+        }
+
+        confirm_with_banner(sync.session)?;
+        let results = sync.copy(&plans)?;
+        let remaining_plans = sync.report_and_plan_again(&plans, &results);
+        sync.finish(&results, &remaining_plans, covers_all_servers)
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
+    }
+}
+
+impl SyncHsm {
+    fn destinations(&self, session: &Session<'_>, source: usize) -> Result<Vec<usize>, Stop> {
+        match self.destination {
+            None => {
+                Ok(session.cluster.server_numbers().into_iter().filter(|number| *number != source).collect())
+            }
+            Some(number) if session.server(number).is_none() => Err(no_such_server(session, number)),
+            Some(number) if number == source => {
+                Err(Stop::failed(format!("server {source} is the source itself")))
+            }
+            Some(number) => Ok(vec![number]),
+        }
+    }
+
+    /// Returns what to copy, given the command line and who is logged in. A CU can copy only their own keys.
+    fn selection(
+        &self,
+        session: &mut Session<'_>,
+        inventories: &Inventories,
+        source: usize,
+    ) -> Result<Selection, Stop> {
+        let logged_in_cu = &inventories.crypto_user;
+        let id = match (&self.choice, logged_in_cu) {
+            (SyncChoice::Users, Some(_)) => return Err(Stop::failed("only a CO can copy users")),
+            (SyncChoice::Everything | SyncChoice::Keys, Some(owner)) => {
+                return Ok(Selection::KeysOf(owner.clone()));
+            }
+            (SyncChoice::Everything, None) => return Ok(Selection::Everything),
+            (SyncChoice::Users, None) => return Ok(Selection::Users),
+            (SyncChoice::Keys, None) => return Ok(Selection::Keys),
+            (SyncChoice::KeysOf(user), _) => user.id_on(session, source)?,
+        };
+        let Some(owner) = inventories.of(source).and_then(|inventory| inventory.name(id)) else {
+            return Err(Stop::failed(format!("server {source} has no user {id}")));
+        };
+
+        // An HSM shows a CU only their own keys. Another user would seem to have no keys, and so nothing to copy.
+        if logged_in_cu.as_ref().is_some_and(|crypto_user| crypto_user != owner) {
+            return Err(Stop::refused(
+                Refusal::KeyAccessDenied,
+                "Only a CO can copy the keys of another user.",
+            ));
+        }
+        // `syncHSM 1 2` may be meant as two destinations, but selects the keys of user 2, who is the appliance user.
+        if owner.user_type != UserType::Cu {
+            session.console.warn(&format!(
+                "The last word is taken for a user, {owner}, but only a CU owns keys. syncHSM takes one destination, \
+                 or all."
+            ));
+        }
+        Ok(Selection::KeysOf(owner.clone()))
+    }
+}
+
+/// A failure, with the number of the server that has failed: the source or a destination.
+type ServerFailure = (usize, ServerError);
+
+/// A `syncHSM` command in progress.
+struct SyncRun<'a, 'b> {
+    session: &'a mut Session<'b>,
+    source: usize,
+    /// The servers that take part, with the source first.
+    scope: Vec<usize>,
+    selection: Selection,
+    /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
+    /// command copies only keys.
+    covered_users: Vec<Name>,
+}
+
+impl SyncRun<'_, '_> {
+    /// Fetches the inventories, and reports the servers that cannot be compared. Fails unless the source and at least
+    /// one destination can be compared.
+    fn compare_servers(&mut self) -> Result<Inventories, Stop> {
+        let inventories = fetch_inventories(self.session, &self.scope, Some(self.source))?;
+        for (number, failure) in &inventories.missing {
+            let server = self.session.server(*number);
+            let text = failure_lines(COMMAND.name, default_context, server, failure);
+            self.session.console.print(&text);
+        }
+        if inventories.of(self.source).is_none() || inventories.compared.len() < 2 {
+            Err(Stop::Servers)
+        } else {
+            Ok(inventories)
+        }
+    }
+
+    /// Returns the source's users whom no plan skips, or none if only keys are selected.
+    fn selected_users(&self, inventories: &Inventories, plans: &[CopyPlan]) -> Vec<Name> {
+        let is_skipped = |name: &Name| plans.iter().any(|plan| plan.skips_user(name));
+        match (&self.selection, inventories.of(self.source)) {
+            (Selection::Everything | Selection::Users, Some(source)) => {
+                source.users.keys().filter(|name| !is_skipped(name)).cloned().collect()
+            }
+            (Selection::Keys | Selection::KeysOf(_), _) | (_, None) => Vec::new(),
+        }
+    }
+
+    /// Returns a plan for each destination that has been compared.
+    fn plans(&self, inventories: &Inventories) -> Vec<CopyPlan> {
+        let Some(from) = inventories.of(self.source) else { return Vec::new() };
+        let destinations = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
+        destinations
+            .map(|inventory| {
+                let login = self.session.server(inventory.number).and_then(|server| server.login());
+                let login = login.map(|who| Name::new(who.user_type, &who.name));
+                plan_copies(from, inventory, &self.selection, login.as_ref())
+            })
+            .collect()
+    }
+
+    /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
+    /// example, because the copy needs approvals.
+    fn dry_run(&mut self, plans: Vec<CopyPlan>) -> Result<Vec<CopyPlan>, Stop> {
+        let mut accepted = Vec::new();
+        let mut reported_servers = BTreeSet::new();
+        for mut plan in plans {
+            let Some((number, failure)) = self.dry_run_plan(&mut plan)? else {
+                accepted.push(plan);
+                continue;
+            };
+            // The source may fail for several plans, but is reported only once.
+            if reported_servers.insert(number) {
+                let text =
+                    failure_lines(COMMAND.name, default_context, self.session.server(number), &failure);
+                self.session.console.print(&text);
+            }
+        }
+        Ok(accepted)
+    }
+
+    /// Does a plan's dry run, and returns the first failure, if any. The dry run is only a sample: an empty request to
+    /// insert keys if the plan has keys, and one user if the plan has users.
+    fn dry_run_plan(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
+        let key_failure = match plan.keys.is_empty() {
+            true => None,
+            false => self.dry_run_on(plan.destination, InsertKeys { copies: Vec::new() })?,
+        };
+        let user_failure = self.dry_run_user(plan)?;
+        Ok(key_failure.or(user_failure))
+    }
+
+    /// Does a dry run with the plan's first user. If another client has deleted that user from the source since the
+    /// comparison, the user is removed from the plan, and the next user is tried.
+    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
+        while let Some(&(id, _, on_conflict)) = plan.users.first() {
+            let source = self.source;
+            let extracted = self
+                .session
+                .watched(async |cluster| cluster.read(&[source], ExtractUser { id }).await)?
+                .pop();
+            match extracted {
+                Some(Ok(object)) => {
+                    return self.dry_run_on(plan.destination, InsertUser { object, existing: on_conflict });
+                }
+                Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
+                Some(Err(failure)) => {
+                    self.session.tally.failed(source, &failure);
+                    return Ok(Some((source, failure)));
+                }
+                None => break,
+            }
+        }
+        Ok(None)
+    }
+
+    fn dry_run_on(
+        &mut self,
+        number: usize,
+        operation: impl Operation,
+    ) -> Result<Option<ServerFailure>, Stop> {
+        let responses = self.session.dry_run(&[number], &PreparedRequest::new(operation)?);
+        Ok(responses.into_iter().find_map(Result::err).map(|failure| (number, failure)))
+    }
+
+    /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
+    /// the preview is printed as a warning, so that it goes to standard error even if hints are off.
+    fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
+        if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
+            return;
+        }
+        let handles = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle).collect();
+        let labels = Labels::read(self.session, inventories, &handles);
+        let text = format_preview(inventories, self.source, plans, &labels);
+        self.session.hint_at_clusters();
+        if self.session.console.has_person() {
+            self.session.console.list(&text);
+        } else {
+            self.session.console.warn(text.trim_end());
+        }
+        for plan in plans {
+            // Warn if a key is copied, but one of its users has other credentials on the destination and is not copied.
+            if let Some((from, to)) = inventories.of(self.source).zip(inventories.of(plan.destination)) {
+                warn_before_plan(self.session, from, to, plan);
+            }
+        }
+    }
+
+    /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
+    fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
+        let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
+        let progress = TransferProgress::new(total);
+        let interrupt = self.session.interrupt.clone();
+        let source = self.source;
+        let copied = self.session.counted(
+            async |cluster| {
+                // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
+                // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
+                let previous_interrupt = cluster.set_interrupt(Interrupt::default());
+                let copied = execute_plans(cluster, source, plans, &progress, &interrupt).await;
+                cluster.set_interrupt(previous_interrupt);
+                copied
+            },
+            |elapsed| progress.text(elapsed),
+        );
+        let (results, source_failure) = copied?;
+        if let Some(failure) = &source_failure {
+            let server = self.session.server(self.source);
+            let text = failure_lines(COMMAND.name, default_context, server, failure);
+            self.session.console.print(&text);
+        }
+        Ok(results)
+    }
+
+    /// Reports what was copied, compares the servers again, and returns the plans for what still differs. A destination
+    /// that could not be compared gets no plan. After Ctrl-C nothing is compared, so no plans are returned.
+    fn report_and_plan_again(&mut self, plans: &[CopyPlan], results: &[TransferResult]) -> Vec<CopyPlan> {
+        for result in results {
+            let text = describe_result(self.session, result);
+            self.session.console.print(&text);
+        }
+        let is_interrupted = self.session.interrupt.is_raised();
+        if is_interrupted || results.iter().any(|result| result.unfinished() > 0) {
+            let kept = if is_interrupted {
+                "Interrupted: completed copies are kept."
+            } else {
+                "Completed copies are kept."
+            };
+            let text = format!("{kept} Run syncHSM again to copy the rest.\n");
+            self.session.console.print(&text);
+        }
+        if is_interrupted {
+            return Vec::new();
+        }
+
+        let Ok(inventories) = self.compare_servers() else { return Vec::new() };
+        warn_of_renumbered_users(self.session, &inventories, plans);
+        self.plans(&inventories)
+    }
+
+    /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
+    /// compared. The command then fails even if the other destinations match.
+    fn finish(
+        &mut self,
+        results: &[TransferResult],
+        remaining_plans: &[CopyPlan],
+        covers_all_servers: bool,
+    ) -> Result<(), Stop> {
+        let mut are_all_compared = covers_all_servers;
+        let mut text = String::new();
+        let has_source_failed = self.session.tally.latest_failure(self.source).is_some();
+        // Unless the source has failed, it counts as successful, but has no data of its own for `--output json`.
+        if !has_source_failed {
+            self.session.tally.record_data(self.source, Value::Null);
+        }
+        for result in results {
+            let server_name =
+                self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
+            let remaining = remaining_plans.iter().find(|plan| plan.destination == result.destination);
+            match remaining {
+                Some(plan) if plan.is_fulfilled() => {}
+                Some(_) => self.session.tally.note_differences(),
+                None => {
+                    are_all_compared = false;
+                    // `record_data` below replaces the destination's failure, which the summary must still give.
+                    let tally = &mut self.session.tally;
+                    match tally.latest_failure(result.destination).map(ToString::to_string) {
+                        Some(failure) => tally.unusable(result.destination, &failure),
+                        // Without the source, no destination can be compared, so the summary names only the source.
+                        None if has_source_failed => {}
+                        None => tally.unusable(result.destination, "could not be compared after the copies"),
+                    }
+                }
+            }
+            text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
+            self.session.tally.record_data(result.destination, json_data(result, remaining));
+        }
+
+        let all_match = are_all_compared && !self.session.tally.has_differences();
+        if all_match {
+            text.push_str("syncHSM success\n");
+        }
+        self.session.console.print(&text);
+        self.warn_of_servers_left_behind(results);
+        warn_of_unlisted(self.session, "Not synchronized");
+        if all_match { Ok(()) } else { Err(Stop::Different) }
+    }
+
+    /// HSMs do not pass users on to the rest of their cluster, and pass keys on only later. So after a copy to a single
+    /// destination, this names the other servers of the destination's cluster.
+    fn warn_of_servers_left_behind(&mut self, results: &[TransferResult]) {
+        let [source, destination] = self.scope[..] else { return };
+        let route = CopyRoute { source, destination };
+        let command_for = |number| match &self.selection {
+            Selection::Everything => format!("syncHSM {number}"),
+            Selection::Users => format!("syncHSM {number} users"),
+            Selection::Keys => format!("syncHSM {number} keys"),
+            Selection::KeysOf(owner) => format!("syncHSM {number} {owner}"),
+        };
+
+        if !self.covered_users.is_empty() {
+            warn_after_sync_hsm(self.session, route, &self.covered_users, command_for);
+        }
+        if let [result] = results
+            && result.copied.keys > 0
+        {
+            let copied = if result.has_replaced_keys { CopiedKeys::SomeReplaced } else { CopiedKeys::AllNew };
+            note_after_copy(self.session, route.destination, copied, command_for);
+        }
+    }
+}

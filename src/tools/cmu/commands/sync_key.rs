@@ -1,0 +1,95 @@
+//! The `syncKey` command.
+
+use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
+use crate::tools::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
+use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
+use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
+use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::Permission;
+use client::cluster::ServerError;
+use client::copying::Key;
+use protocol::Refusal;
+use protocol::key::KeyHandle;
+use protocol::masked::{InsertKey, InsertOutcome};
+
+pub(in crate::tools::cmu) static COMMAND: Command = Command {
+    name: "syncKey",
+    arguments: &[KEY_HANDLE, SERVER],
+    summary: "Copy a key to another server (server mode)",
+    description: "\
+Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
+users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
+differs, the command prompts before replacing it.
+
+The other HSMs of the destination's cluster get the key only later, by replication.
+
+You must be logged in on both servers. A CO can copy any key; a CU only their own.",
+    example: "syncKey 262150 1",
+    permission: Some(Permission::of::<InsertKey>()),
+    build: |args| {
+        let handle = args.handle(&KEY_HANDLE)?;
+        let destination = args.number(&SERVER)?;
+        Ok(Box::new(SyncKey { handle, destination }))
+    },
+};
+
+struct SyncKey {
+    handle: KeyHandle,
+    destination: usize,
+}
+
+impl Action for SyncKey {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let route = CopyRoute::new(session, self.destination)?;
+        let inserted = copy_and_report(session, route, &*self)?;
+        warn_if_key_differs(session, route.source, route.destination, self.handle, &inserted);
+        warn_after_key_copy(session, route.source, route.destination, self.handle);
+
+        let copied = match inserted {
+            InsertOutcome::Created(_) => CopiedKeys::AllNew,
+            InsertOutcome::Replaced(_) => CopiedKeys::SomeReplaced,
+            InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => return Ok(()),
+        };
+        note_after_copy(session, route.destination, copied, |number| self.repeat_line(number));
+        Ok(())
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.require_server_mode()
+    }
+}
+
+impl SyncCommand for SyncKey {
+    type Kind = Key;
+
+    fn command(&self) -> &'static str {
+        COMMAND.name
+    }
+
+    fn id(&self) -> KeyHandle {
+        self.handle
+    }
+
+    fn repeat_line(&self, destination: usize) -> String {
+        format!("syncKey {} {destination}", self.handle)
+    }
+
+    fn verify_command(&self) -> &'static str {
+        "findAllKeys"
+    }
+
+    fn name(&self, _session: &mut Session<'_>, _route: CopyRoute) -> String {
+        format!("Key {}", self.handle)
+    }
+
+    /// Prints the `syncUser` command to run first, for each of the key's users that the destination lacks.
+    fn print_advice(&self, session: &mut Session<'_>, route: CopyRoute, failure: &ServerError) {
+        if *failure != ServerError::Refused(Refusal::MaskedOwnerMissing) {
+            return;
+        }
+        for user in route.missing_users(session, self.handle) {
+            let text = format!("First run: syncUser {} {} (as a CO)\n", user.id, route.destination);
+            session.console.print(&text);
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Fetches the fingerprints of each server's users and keys.
+//!
+//! A fingerprint is a keyed hash, by which values can be compared without being revealed. Its key is shared within a
+//! *clone family*: a cluster and the clusters that were created from its backups. So only the servers of one family can
+//! be compared.
+
+use std::collections::BTreeMap;
+
+use super::inventory::{Inventory, Name};
+use crate::tools::cmu::{Session, Stop};
+use client::cluster::{PreparedRequest, ServerError};
+use protocol::Refusal;
+use protocol::compare::{KeyFingerprints, PrintKeys, PrintUsers};
+use protocol::user::UserType;
+
+/// The contents of several servers.
+pub(in crate::tools::cmu) struct Inventories {
+    /// The contents of the servers of one clone family, in server order.
+    pub(in crate::tools::cmu) compared: Vec<Inventory>,
+    /// The servers that were not compared, each with the reason.
+    pub(in crate::tools::cmu) missing: Vec<(usize, NotCompared)>,
+    /// The logged-in user, if that is a CU. Only this user's keys are compared.
+    pub(in crate::tools::cmu) crypto_user: Option<Name>,
+}
+
+/// The reason why a server was not compared.
+#[derive(Debug, thiserror::Error)]
+pub(in crate::tools::cmu) enum NotCompared {
+    /// The server has failed, or belongs to another clone family.
+    #[error(transparent)]
+    Failed(#[from] ServerError),
+    /// The keys of `owner` are compared, but the server shows only the keys of `login`, who is another CU.
+    #[error(
+        "{login} is logged in there, but {owner} on server {owners_server}; log in as the same CU on both, or as a CO"
+    )]
+    OtherCryptoUser { login: Name, owner: Name, owners_server: usize },
+}
+
+impl Inventories {
+    /// Returns the contents of a server, or `None` if it was not compared.
+    pub(in crate::tools::cmu) fn of(&self, number: usize) -> Option<&Inventory> {
+        self.compared.iter().find(|inventory| inventory.number == number)
+    }
+}
+
+/// Fetches the contents of the servers in `scope` concurrently. Only the clone family of `source` is compared. Without
+/// a source, that is the family with the most servers.
+pub(in crate::tools::cmu) fn fetch_inventories(
+    session: &mut Session<'_>,
+    scope: &[usize],
+    source: Option<usize>,
+) -> Result<Inventories, Stop> {
+    session.reconnect(scope);
+    let mut found = BTreeMap::new();
+    let mut missing = Vec::new();
+    let responses = session.query(scope, &PreparedRequest::new(PrintUsers)?);
+    for (number, response) in scope.iter().zip(responses) {
+        match response {
+            Ok(users) => drop(found.insert(*number, Inventory::new(*number, users))),
+            Err(failure) => missing.push((*number, failure)),
+        }
+    }
+
+    let family = family_to_compare(&found, source);
+    let unrelated: Vec<_> = found
+        .values()
+        .filter(|inventory| Some(inventory.family) != family)
+        .map(|inventory| inventory.number)
+        .collect();
+    for number in unrelated {
+        found.remove(&number);
+        // This is the error with which the server would refuse a copy from the compared family.
+        let failure = ServerError::Refused(Refusal::MaskedObjectForeign);
+        session.tally.failed(number, &failure);
+        missing.push((number, failure));
+    }
+
+    missing.extend(add_keys(session, &mut found)?);
+
+    let mut inventories = Inventories {
+        compared: found.into_values().collect(),
+        missing: missing.into_iter().map(|(number, failure)| (number, failure.into())).collect(),
+        crypto_user: None,
+    };
+    limit_to_one_crypto_user(session, &mut inventories, source);
+    inventories.missing.sort_by_key(|(number, _)| *number);
+    Ok(inventories)
+}
+
+/// A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
+/// all servers, even on those where a CO is logged in. Among several CUs, the source's CU is chosen, or else the first.
+/// A server on which another CU is logged in would seem to lack all those keys, so that server is not compared.
+fn limit_to_one_crypto_user(session: &mut Session<'_>, inventories: &mut Inventories, source: Option<usize>) {
+    let logins: Vec<(usize, Name)> = inventories
+        .compared
+        .iter()
+        .filter(|inventory| !inventory.shows_users())
+        .filter_map(|inventory| Some((inventory.number, logged_in_crypto_user(session, inventory.number)?)))
+        .collect();
+    let on_source = logins.iter().find(|(number, _)| Some(*number) == source);
+    let Some((owners_server, owner)) = on_source.or(logins.first()).cloned() else { return };
+
+    for (number, login) in logins.into_iter().filter(|(_, login)| *login != owner) {
+        let reason = NotCompared::OtherCryptoUser { login, owner: owner.clone(), owners_server };
+        session.tally.left_out(number, &reason.to_string());
+        inventories.compared.retain(|inventory| inventory.number != number);
+        inventories.missing.push((number, reason));
+    }
+
+    for inventory in &mut inventories.compared {
+        inventory.keep_keys_of(&owner);
+    }
+    inventories.crypto_user = Some(owner);
+}
+
+/// Returns the user who is logged in on a server, if that is a CU.
+pub(in crate::tools::cmu) fn logged_in_crypto_user(session: &Session<'_>, number: usize) -> Option<Name> {
+    let who = session.server(number)?.login()?;
+    (who.user_type == UserType::Cu).then(|| Name::new(who.user_type, &who.name))
+}
+
+/// Returns the source's clone family, or else the one that most servers belong to.
+fn family_to_compare(found: &BTreeMap<usize, Inventory>, source: Option<usize>) -> Option<[u8; 16]> {
+    if let Some(source) = source.and_then(|source| found.get(&source)) {
+        return Some(source.family);
+    }
+    let count = |family: [u8; 16]| found.values().filter(|inventory| inventory.family == family).count();
+    // `max_by_key` returns the last maximum, so reversing breaks a tie in favour of the first server.
+    found.values().rev().map(|inventory| inventory.family).max_by_key(|family| count(*family))
+}
+
+/// Fetches the keys page by page. Servers that fail are removed from `found` and returned.
+fn add_keys(
+    session: &mut Session<'_>,
+    found: &mut BTreeMap<usize, Inventory>,
+) -> Result<Vec<(usize, ServerError)>, Stop> {
+    let scope: Vec<_> = found.keys().copied().collect();
+    let next_request = |page: &KeyFingerprints| {
+        if page.is_last {
+            return None;
+        }
+        Some(PrintKeys { after: Some(page.keys.last()?.handle) })
+    };
+    let mut failed = Vec::new();
+    let responses = session.query_pages(&scope, PrintKeys { after: None }, next_request)?;
+    for (number, response) in scope.into_iter().zip(responses) {
+        match (found.get_mut(&number), response) {
+            (Some(inventory), Ok(pages)) => {
+                for page in pages {
+                    inventory.unordered.extend(page.unordered);
+                    inventory.keys.0.push(page.keys);
+                }
+            }
+            (_, Err(failure)) => {
+                found.remove(&number);
+                failed.push((number, failure));
+            }
+            (None, Ok(_)) => {}
+        }
+    }
+    Ok(failed)
+}

@@ -1,0 +1,265 @@
+//! Names the HSMs that a copy of users has left behind.
+//!
+//! `syncUser` and `syncHSM N` copy to one server, and HSMs do not replicate users. The other HSMs of the destination's
+//! cluster therefore still lack the user, or keep an old password. A login with the new password fails on those HSMs, and
+//! five such logins lock the user out there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::members::{format_address, session_config};
+use crate::tools::advice::{Passwords, has_same_credentials};
+use crate::tools::cmu::Session;
+use crate::tools::cmu::arguments::user_ref::UserRef;
+use crate::tools::cmu::compare::{Name, format_servers, users_of_each};
+use crate::tools::cmu::transfer::route::CopyRoute;
+use client::cluster::{Dial, Peers, authenticated_users, authenticated_users_uncounted, peers};
+use protocol::compare::UserDetails;
+use protocol::masked::InsertOutcome;
+use protocol::user::{ListUsers, UserId, UserRow, UserType};
+
+/// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
+/// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
+const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A warning about more users than this gives their number instead of their names.
+const MAX_NAMED_USERS: usize = 10;
+
+/// How a user on another server differs from the user on the source.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Mismatch {
+    Missing,
+    /// The password, the registered key or the second factor differs.
+    OtherCredentials,
+    /// Only the hash of the password differs, and it was made with other parameters. The password may be the same.
+    IncomparablePassword,
+}
+
+/// Maps a mismatch and a list of users to the numbers of the servers on which exactly those users have that mismatch.
+/// Each entry becomes one warning.
+type ServersByMismatch = BTreeMap<(Mismatch, Vec<Name>), Vec<usize>>;
+
+/// Warns of the other HSMs of the destination's cluster that lack the user whom `syncUser` has copied, or have other
+/// credentials for that user. `id` is the user's ID on the source.
+pub(in crate::tools::cmu) fn warn_after_sync_user(
+    session: &mut Session<'_>,
+    route: CopyRoute,
+    id: UserId,
+    inserted: &InsertOutcome<UserId>,
+) {
+    if !session.wants_diagnostics() {
+        return;
+    }
+
+    // The other HSMs of the destination's cluster are either `listed` in the configuration, or `unlisted`.
+    let config = session_config(session);
+    let Peers { mut listed, unlisted } =
+        session.watched(async |cluster| peers(cluster, &config, route.destination).await);
+    listed.retain(|number| *number != route.source);
+    if listed.is_empty() && unlisted.is_empty() {
+        return;
+    }
+
+    let source_users = session.reply(route.source, ListUsers).unwrap_or_default();
+    let Some(user) = UserRef::Id(id).find(&source_users) else { return };
+    let command = format!("syncUser {}", UserRef::naming(user, &source_users));
+    let shown_user = UserRef::exactly(user.user_type, &user.name);
+
+    let dials = dials_of(session, &listed);
+    let lists = session.watched(async |_| authenticated_users(&dials, LOOK_UP_TIMEOUT).await);
+    let copied = [Name::new(user.user_type, &user.name)];
+    for ((mismatch, _), servers) in find_mismatches(session, route.source, &copied, &listed, lists) {
+        let subject = format!("{shown_user} {}", mismatch.predicate(copied.len()));
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), |number| {
+            format!("{command} {number}")
+        });
+    }
+
+    let lists = session.watched(async |_| authenticated_users(&unlisted, LOOK_UP_TIMEOUT).await);
+    for (dial, users) in unlisted.iter().zip(lists) {
+        let Some(state) = state_on_unlisted_hsm(&shown_user, users.as_deref(), inserted) else { continue };
+        session.console.warn(&format!(
+            "{shown_user} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
+             --all-members, and log in\n\
+             Its startup line that begins with E2E shows the number of that server. Copy in server mode: server {}, \
+             then {command} <server-number>",
+            format_address(&dial.hostname, dial.port),
+            route.destination,
+            route.source
+        ));
+    }
+}
+
+/// After `syncHSM N`, warns of the other servers of the destination's cluster that lack some of `covered_users`, or
+/// have other credentials for them. `covered_users` are the source's users who were copied, or needed no copy.
+/// `command_for` returns the command that makes the same copy to another server.
+pub(in crate::tools::cmu) fn warn_after_sync_hsm(
+    session: &mut Session<'_>,
+    route: CopyRoute,
+    covered_users: &[Name],
+    command_for: impl Fn(usize) -> String,
+) {
+    if !session.wants_diagnostics() {
+        return;
+    }
+
+    let clusters = session.clusters();
+    let Some(mut others) = clusters.into_iter().find(|servers| servers.contains(&route.destination)) else {
+        return;
+    };
+    others.retain(|number| *number != route.source && *number != route.destination);
+
+    let dials = dials_of(session, &others);
+    let lists = session.watched(async |_| authenticated_users_uncounted(&dials, LOOK_UP_TIMEOUT).await);
+    for ((mismatch, users), servers) in find_mismatches(session, route.source, covered_users, &others, lists)
+    {
+        let subject = format!("{} {}", format_users(&users), mismatch.predicate(users.len()));
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), &command_for);
+    }
+}
+
+/// Returns what is needed to open a separate connection to each of these servers.
+fn dials_of(session: &Session<'_>, servers: &[usize]) -> Vec<Dial> {
+    servers.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect()
+}
+
+/// Finds out which of `users` differ from the source on each of `servers`. `lists` has the result of each server's
+/// look-up, which is `None` if the server has not responded in time. Such a server gets no further request.
+fn find_mismatches(
+    session: &mut Session<'_>,
+    source: usize,
+    users: &[Name],
+    servers: &[usize],
+    lists: Vec<Option<Vec<UserRow>>>,
+) -> ServersByMismatch {
+    // The users who have each mismatch on each server.
+    let mut found: BTreeMap<(usize, Mismatch), Vec<Name>> = BTreeMap::new();
+
+    // Anybody may list the users, which shows who is missing. Credentials are compared by keyed hashes, which an HSM
+    // shows only to a CO.
+    let mut servers_to_compare = Vec::new();
+    for (number, list) in servers.iter().copied().zip(lists) {
+        let Some(list) = list else { continue };
+        let present: BTreeSet<Name> = list.iter().map(|row| Name::new(row.user_type, &row.name)).collect();
+        for name in users.iter().filter(|name| !present.contains(name)) {
+            found.entry((number, Mismatch::Missing)).or_default().push(name.clone());
+        }
+        let has_any_user = users.iter().any(|name| present.contains(name));
+        if has_any_user && session.login_type(number) == Some(UserType::Co) {
+            servers_to_compare.push(number);
+        }
+    }
+
+    for (number, mismatch, name) in compare_credentials(session, source, users, &servers_to_compare) {
+        found.entry((number, mismatch)).or_default().push(name);
+    }
+
+    let mut grouped = ServersByMismatch::new();
+    for ((number, mismatch), names) in found {
+        grouped.entry((mismatch, names)).or_default().push(number);
+    }
+    grouped
+}
+
+/// Returns a server's number, a mismatch and a user's name for each of `users` whose credentials on that server differ from
+/// those on the source.
+fn compare_credentials(
+    session: &mut Session<'_>,
+    source: usize,
+    users: &[Name],
+    servers: &[usize],
+) -> Vec<(usize, Mismatch, Name)> {
+    if servers.is_empty() {
+        return Vec::new();
+    }
+    let mut inventories = users_of_each(session, &[&[source], servers].concat());
+    let Some(on_source) = inventories.remove(&source) else { return Vec::new() };
+
+    let mut mismatches = Vec::new();
+    for (number, on_server) in inventories {
+        for name in users {
+            if let (Some(original), Some(other)) = (on_source.details(name), on_server.details(name))
+                && let Some(mismatch) = Mismatch::of_credentials(original, other)
+            {
+                mismatches.push((number, mismatch, name.clone()));
+            }
+        }
+    }
+    mismatches
+}
+
+impl Mismatch {
+    fn of_credentials(original: &UserDetails, other: &UserDetails) -> Option<Self> {
+        if has_same_credentials(original, other) {
+            return None;
+        }
+        let only_hash_differs =
+            original.quorum_key == other.quorum_key && original.second_factor == other.second_factor;
+        if only_hash_differs && Passwords::compare(original, other) == Passwords::Incomparable {
+            Some(Self::IncomparablePassword)
+        } else {
+            Some(Self::OtherCredentials)
+        }
+    }
+
+    /// Returns the words that precede the advised copies in a warning. A copy replaces the other credentials, which may
+    /// be the newer ones, so the operator has to decide.
+    fn condition(self, source: usize) -> String {
+        match self {
+            Self::Missing => String::new(),
+            Self::OtherCredentials | Self::IncomparablePassword => {
+                format!("; if those on server {source} are right")
+            }
+        }
+    }
+
+    /// Returns the words that follow the names of this many users in a warning, such as `are still missing`.
+    fn predicate(self, user_count: usize) -> &'static str {
+        match (self, user_count) {
+            (Self::Missing, 1) => "is still missing",
+            (Self::Missing, _) => "are still missing",
+            (Self::OtherCredentials, 1) => "still has other credentials",
+            (Self::OtherCredentials, _) => "still have other credentials",
+            (Self::IncomparablePassword, _) => "may have other credentials",
+        }
+    }
+}
+
+fn format_users(users: &[Name]) -> String {
+    if users.len() > MAX_NAMED_USERS {
+        return format!("{} users", users.len());
+    }
+    users.iter().map(Name::to_string).collect::<Vec<_>>().join(", ")
+}
+
+/// Prints a warning such as `bob(CU) is still missing on servers 3,4: syncUser bob 3, then syncUser bob 4`.
+fn warn_of_servers(
+    session: &mut Session<'_>,
+    subject: &str,
+    servers: &[usize],
+    condition: &str,
+    command_for: impl Fn(usize) -> String,
+) {
+    let commands: Vec<String> = servers.iter().copied().map(command_for).collect();
+    session.console.warn(&format!(
+        "{subject} on {}{condition}: {}",
+        format_servers(servers),
+        commands.join(", then ")
+    ));
+}
+
+/// Returns what to say of a copied user on an HSM that is not in the configuration, or `None` if no warning is due.
+/// `users` is that HSM's list, or `None` if it has not responded.
+fn state_on_unlisted_hsm(
+    user: &UserRef,
+    users: Option<&[UserRow]>,
+    inserted: &InsertOutcome<UserId>,
+) -> Option<&'static str> {
+    let Some(users) = users else { return Some("may be missing") };
+    if user.find(users).is_none() {
+        return Some("is still missing");
+    }
+    // The console has no login on that HSM, so it cannot compare credentials. But if the destination had outdated
+    // credentials, the other HSMs of its cluster probably have them, too.
+    matches!(inserted, InsertOutcome::Replaced(_)).then_some("may have other credentials")
+}

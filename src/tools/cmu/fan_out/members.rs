@@ -1,0 +1,120 @@
+//! Warns about cluster members that a command has not reached.
+//!
+//! AWS's procedure for cloned clusters lists one HSM of each cluster. HSMs replicate keys but not users, and an HSM
+//! that lacks a key's owner never receives the key. A command can therefore succeed on every configured server and
+//! still leave a cluster half synchronized.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::json;
+
+use crate::tools::cmu::Session;
+use client::cluster::{Server, UnlistedMembers, all_unlisted, peers_of_each};
+use files::config::{Config, ServerConfig};
+use protocol::message::PORT;
+
+impl Session<'_> {
+    /// Returns the members that the configuration lacks at startup, for the caller to warn of. The session remembers
+    /// these members, so that [`warn_of_new_members`] warns only of members that join later.
+    pub(crate) fn unlisted_at_startup(&mut self, config: &Config) -> Vec<UnlistedMembers> {
+        let unlisted = self.wait(async |cluster, _| all_unlisted(cluster, config).await);
+        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
+        let members = members.map(|member| address_entry(&member.hostname, member.port));
+        self.known_members = Some(Config::of(config.entries().iter().cloned().chain(members)));
+        with_unique_names(self, unlisted)
+    }
+}
+
+/// Warns about members that have joined since the console started, and so have missed a change. `done` has the numbers
+/// of the servers that have made the change.
+pub(in crate::tools::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
+    if !session.wants_diagnostics() {
+        return;
+    }
+    let known = session.known_members.clone().unwrap_or_else(|| session_config(session));
+    let mut servers = Vec::new();
+    for members in session.clusters() {
+        // Ask one server of each cluster for its members. Choose a server that has just made the change, because it is
+        // unlikely to keep the operator waiting.
+        servers.extend(members.into_iter().find(|number| done.contains(number)));
+    }
+    let peers = session.without_fault_count(async |cluster| peers_of_each(cluster, &known, &servers).await);
+    for (number, peers) in servers.iter().zip(peers) {
+        for dial in peers.unlisted {
+            session.console.warn(&format!(
+                "{command} was not done on {}, a new member of the cluster of server {number}; start the console with \
+                 --all-members, and repeat the command on that server",
+                format_address(&dial.hostname, dial.port)
+            ));
+        }
+    }
+}
+
+/// Warns about members that are not in the configuration. `verdict` says what the command has not done on them,
+/// such as `Not compared`.
+pub(in crate::tools::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict: &str) {
+    if !session.wants_diagnostics() {
+        return;
+    }
+    let config = session_config(session);
+    let unlisted = session.watched(async |cluster| all_unlisted(cluster, &config).await);
+    let unlisted = with_unique_names(session, unlisted);
+    for cluster in &unlisted {
+        let members = cluster.members.iter().map(|member| format_address(&member.hostname, member.port));
+        session.console.warn(&format!(
+            "{verdict}: {}, in the cluster of {} but not in the configuration; start the console with --all-members",
+            members.collect::<Vec<_>>().join(", "),
+            cluster.asked.name
+        ));
+    }
+    if !unlisted.is_empty() {
+        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
+        let rows = members.map(
+            |member| json!({ "node_id": member.node_id, "hostname": member.hostname, "port": member.port }),
+        );
+        session.tally.add_json_field("unlisted_members", || rows.collect());
+    }
+}
+
+/// Makes the names in a warning unambiguous.
+///
+/// A warning identifies a cluster by the name of the server that was `asked` for its members. Several servers can have
+/// that name, as when an entry of the configuration was copied for a clone. The name is then replaced with the server's
+/// number and address, as in `server 1(10.0.2.9)`.
+///
+/// If only the `hostname` of an entry was edited for a clone, its name may be unique, but is still an address of the
+/// original cluster. So among several clusters, a name that differs from `hostname` is shown after the number and
+/// address, as in `server 1(10.0.2.9) named 10.0.1.9`.
+fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) -> Vec<UnlistedMembers> {
+    let servers = session.cluster.servers();
+    let has_several_clusters = session.clusters().len() > 1;
+    for UnlistedMembers { asked, .. } in &mut unlisted {
+        let Some(server) = servers.iter().find(|server| Arc::ptr_eq(&server.dial(), asked)) else { continue };
+        let location = format!("server {}({})", server.number(), format_address(&asked.hostname, asked.port));
+
+        let is_name_shared = servers.iter().filter(|other| other.name() == asked.name).count() > 1;
+        if is_name_shared {
+            Arc::make_mut(asked).name = location;
+        } else if has_several_clusters && asked.name != asked.hostname {
+            Arc::make_mut(asked).name = format!("{location} named {}", server.name());
+        }
+    }
+    unlisted
+}
+
+/// Returns a configuration with the addresses of the session's servers. Unlike the configuration file, it has no
+/// disabled entries.
+pub(super) fn session_config(session: &Session<'_>) -> Config {
+    let dials = session.cluster.servers().iter().map(Server::dial);
+    Config::of(dials.map(|dial| address_entry(&dial.hostname, dial.port)))
+}
+
+/// Returns a configuration entry that has only an address, and no path of a CA certificate.
+fn address_entry(hostname: &str, port: u16) -> ServerConfig {
+    ServerConfig::new(hostname, port, Path::new(""))
+}
+
+pub(super) fn format_address(hostname: &str, port: u16) -> String {
+    if port == PORT { hostname.to_owned() } else { format!("{hostname}:{port}") }
+}

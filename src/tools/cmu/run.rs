@@ -1,0 +1,124 @@
+//! Runs one command of the management console. If the command fails, this module prints the error, and then *advice*
+//! on what to do next.
+//!
+//! A *person* is a human who types at the terminal, as opposed to a script or a program such as expect.
+
+use std::borrow::Cow;
+
+use super::advice::{for_limited_server, missing_type, show_advice};
+use super::arguments::USER_TYPE;
+use super::arguments::password::PASSWORD;
+use super::commands::sync_key;
+use super::failure_summary::summarize_failure;
+use super::session::{NOTHING_CHANGED, RunningCommand};
+use super::{COMMANDS, Command, Outcome, Session, Stop};
+use crate::tools::grammar::{PROMPTED, Permission, UsageError};
+use crate::tools::outcome::ErrorKind;
+use protocol::Secret;
+use protocol::session::Login;
+
+impl Session<'_> {
+    /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
+    pub fn run(&mut self, command: &Command, arguments: &str) -> Outcome {
+        // The span omits the arguments, because they may contain a password.
+        let _span = tracing::debug_span!("command", name = %command.name).entered();
+        tracing::debug!("started");
+
+        // Only consecutive `syncKey` lines reuse the servers' user lists. Any other command may change users, or reveal
+        // that another client has changed them.
+        if command.name != sync_key::COMMAND.name {
+            self.recent_users.forget();
+        }
+        let arguments = &*self.with_password_prompt(command, arguments);
+        // `read` parses the arguments, and returns the command's action, ready to run.
+        let action = match COMMANDS.read(command, arguments) {
+            Ok(action) => action,
+            Err(usage) => return self.report_usage(command, arguments, &usage),
+        };
+
+        self.running = Some(RunningCommand {
+            name: command.name,
+            arguments: Secret::new(arguments.to_owned()),
+            is_login: command.permission == Some(Permission::of::<Login>()),
+            is_advised: false,
+            unchecked_access: command.permission.map(|permission| permission.access),
+        });
+
+        let outcome = match action.run(self) {
+            Ok(()) => Outcome::Done,
+            Err(stop) => self.report_stop(command.name, &stop),
+        };
+        self.running = None;
+        outcome
+    }
+
+    /// Explains how to leave limited commands mode, if the session has started in it. A server is in that mode while it
+    /// is connected, but has not proved that it belongs to the cluster.
+    pub fn hint_at_limited_mode(&mut self) {
+        if let Some(advice) = for_limited_server(self) {
+            self.console.hint(&advice);
+        }
+    }
+
+    /// If only the password is missing and a person is typing, appends `-hpswd`, which makes the command prompt for it.
+    fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
+        let may_prompt = self.console.has_person() && missing_type(command, arguments).is_none();
+        match COMMANDS.read(command, arguments) {
+            Err(UsageError::Missing(what)) if what == PASSWORD.what && may_prompt => {
+                format!("{arguments} {PROMPTED}").into()
+            }
+            Ok(_) | Err(_) => arguments.into(),
+        }
+    }
+
+    fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
+        let name = command.name;
+        let missing_type_advice =
+            missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
+        let cause = usage_cause(command, arguments, usage);
+        // `cause` differs from `usage` only if the user type is missing. The parser then says that the last argument is
+        // missing, and saved transcripts and expect scripts rely on that text. So only a person is shown `cause`.
+        let shown = if self.console.has_person() { cause } else { usage };
+
+        self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
+        self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
+        if let Some(advice) = missing_type_advice {
+            self.console.hint(&advice);
+        }
+        if let Some(hint) = command.usage_hint(arguments, usage, self.secret_word()) {
+            self.console.hint(&hint);
+        }
+        Outcome::Failed
+    }
+
+    /// Reports why a command has stopped, and returns its outcome. The reason is usually a failure, but may also be
+    /// `quit` or a declined confirmation.
+    fn report_stop(&mut self, name: &str, stop: &Stop) -> Outcome {
+        self.console.print(&stop.text(name));
+        // The tally has each server's result, and so can tell a plain failure from a partial success, for example.
+        let outcome = self.tally.refine(stop, &self.scope());
+        for line in summarize_failure(name, stop, outcome, &self.tally) {
+            self.fail(ErrorKind::Execution, &line);
+        }
+
+        if matches!(stop, Stop::Unchanged) {
+            self.console.hint(NOTHING_CHANGED);
+        }
+        let has_shown_advice = self.running.as_ref().is_some_and(|running| running.is_advised);
+        if !has_shown_advice {
+            show_advice(self);
+        }
+        outcome
+    }
+}
+
+/// Returns the real cause of a usage error.
+///
+/// If the user type is left out, as in `loginHSM alice secret`, the parser takes `alice` for the type and reports that
+/// the password is missing. This function then returns the error for a missing type. Any other error is returned as it
+/// is.
+pub(super) fn usage_cause<'u>(command: &Command, arguments: &str, usage: &'u UsageError) -> &'u UsageError {
+    static MISSING_TYPE: UsageError = UsageError::Missing(USER_TYPE.what);
+    let lacks_type = matches!(usage, UsageError::Missing(_)) && missing_type(command, arguments).is_some();
+    if lacks_type { &MISSING_TYPE } else { usage }
+}

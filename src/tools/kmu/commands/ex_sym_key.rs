@@ -1,0 +1,59 @@
+//! The `exSymKey` command of `key_mgmt_util` (KMU), which writes a symmetric key's value to a file in plaintext.
+
+use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
+use crate::tools::kmu::frame::line;
+use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::transport::{
+    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret,
+};
+use crate::tools::kmu::{Action, Command, Session};
+use protocol::key::KeyClass;
+use protocol::wrap::WrapKey;
+
+pub(super) static COMMAND: Command = Command {
+    name: "exSymKey",
+    arguments: &[KEY, WRAPPING, OUT, MECHANISM, WRAPPING_KEY_FILE],
+    summary: "Exports a Symmetric key",
+    description: "\
+Writes the value of one of your extractable symmetric keys to a file, in plaintext. The HSM encrypts it with the
+wrapping key and then decrypts it for this session; with -wk, this tool decrypts it locally. If the key has an M
+value, this consumes an approved token for service 6 (MANAGE_KEY). If the wrapping key has one, each step consumes a
+token for service 5 (USE_KEY).",
+    example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
+    permission: Some(Permission::of::<WrapKey>()),
+    build: |args| {
+        check_aes_wrap(args)?;
+        Ok(Box::new(ExSymKey(Export {
+            handle: args.handle(&KEY)?,
+            wrapping: args.handle(&WRAPPING)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
+            out: args.text(&OUT)?,
+        })))
+    },
+};
+
+const KEY: Argument = Argument::flag("-k", "key-to-export", Kind::Handle, "Handle of key to export")
+    .help("handle of the key to be exported");
+const WRAPPING: Argument = Argument::flag("-w", "wrapping-key", Kind::Handle, "Handle of wrapping Key")
+    .help("handle of an AES key with OBJ_ATTR_WRAP and OBJ_ATTR_DECRYPT");
+const OUT: Argument =
+    Argument::flag("-out", "key-file", Kind::File, "Key File").help("file to write the key to");
+
+struct ExSymKey(Export);
+
+impl Action for ExSymKey {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let Self(export) = *self;
+        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
+        let key_attributes = attributes(session, export.handle);
+        if key_attributes.is_some_and(|attributes| attributes.class != KeyClass::Secret) {
+            return Err(Stop::failed(line(&format!("{} is not a symmetric key", export.handle))));
+        }
+        let value = export.value(session)?;
+        write_secret(&export.out, value.expose())?;
+        // Without `-wk`, the HSM has decrypted the key, and AWS's KMU prints an extra empty line after that step's
+        // result.
+        let gap = if export.wrapping_key_file.is_some() { "\n" } else { "\n\n" };
+        Ok(format!("{gap}Wrapped Symmetric Key written to file \"{}\"\n", export.out))
+    }
+}

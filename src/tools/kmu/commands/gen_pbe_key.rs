@@ -1,0 +1,45 @@
+//! The `genPBEKey` command, which always fails, because FIPS mode does not allow deriving a key from a password.
+
+use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs};
+use crate::tools::kmu::attest::ATTEST;
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::template::{
+    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
+};
+use crate::tools::kmu::{Action, Command, Session};
+use protocol::Refusal;
+
+pub(super) static COMMAND: Command = Command {
+    name: "genPBEKey",
+    arguments: &[
+        ITERATIONS, PASSWORD, SALT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST,
+    ],
+    summary: "Generates a PBE DES3 key",
+    description: "\
+Deriving a key from a password is not allowed in FIPS mode, so this command always fails. No HSM is contacted.",
+    example: "genPBEKey -c 1000 -hpswd -s 12345678 -l pbe",
+    permission: None,
+    build: |args| {
+        // The values are never used. They are parsed only so that invalid arguments get their usage error.
+        args.number::<u32>(&ITERATIONS)?;
+        args.optional_value(&PASSWORD, ParsedArgs::text)?;
+        args.text(&SALT)?;
+        Template::parse(args)?;
+        Ok(Box::new(GenPbeKey))
+    },
+};
+
+const ITERATIONS: Argument =
+    Argument::flag("-c", "iteration count", Kind::Number, "Iteration count").help("number of iterations");
+const PASSWORD: Argument = Argument::flag("-p", "password", Kind::Password, "Password")
+    .help("password, in plain text")
+    .or(&[PROMPT]);
+const SALT: Argument = Argument::flag("-s", "salt", Kind::Text, "Salt").help("salt");
+
+struct GenPbeKey;
+
+impl Action for GenPbeKey {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        unsupported_key(session, "GeneratePBEKey", Refusal::PolicyViolation.into())
+    }
+}

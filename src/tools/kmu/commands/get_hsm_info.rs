@@ -1,0 +1,38 @@
+//! The `getHSMInfo` command, which shows each HSM's serial number, memory and firmware.
+
+use crate::tools::grammar::Permission;
+use crate::tools::kmu::session::states;
+use crate::tools::kmu::stop::{CommandOutput, finish};
+use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::sdk3::hsm_info;
+use protocol::device::DescribeHsm;
+
+pub(super) static COMMAND: Command = Command {
+    name: "getHSMInfo",
+    arguments: &[],
+    summary: "Gets the HSM Information",
+    description: "Shows the serial number, memory and firmware of each HSM.",
+    example: "getHSMInfo",
+    permission: Some(Permission::of::<DescribeHsm>()),
+    build: |_| Ok(Box::new(GetHsmInfo)),
+};
+
+struct GetHsmInfo;
+
+impl Action for GetHsmInfo {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let responses = session.execute(&session.node_numbers(), DescribeHsm);
+        let mut text = String::new();
+        for (node, hsm) in &responses {
+            if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {
+                text.push_str(&format!(
+                    "\n{}",
+                    hsm_info(&format!("Node {node}"), hsm, server.cluster_type())
+                ));
+            }
+        }
+        let states = states(&responses);
+        let code = Code::of_all(&states);
+        finish(code, text + &session.build.returned("GetHSMInfo", code) + &session.build.status(&states))
+    }
+}

@@ -1,0 +1,33 @@
+//! The `listECCCurveIds` command, which shows the curve IDs for `genECCKeyPair`.
+
+use crate::tools::kmu::curves::CURVES;
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::{Action, Command, Session};
+
+pub(super) static COMMAND: Command = Command {
+    name: "listECCCurveIds",
+    arguments: &[],
+    summary: "List HSM supported ECC CurveIds",
+    description: "\
+Shows the curve IDs for genECCKeyPair. In FIPS mode, only curves 2, 14, 15 and 16 are supported. No HSM is
+contacted.",
+    example: "listECCCurveIds",
+    permission: None,
+    build: |_| Ok(Box::new(ListEccCurveIds)),
+};
+
+struct ListEccCurveIds;
+
+impl Action for ListEccCurveIds {
+    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
+        let curves = CURVES.iter().map(|(number, name, _)| format!("      {name:<32}= {number}\n"));
+        Ok(format!("{HEADER}{}", curves.collect::<String>()))
+    }
+}
+
+const HEADER: &str = "
+Description
+===========
+The following are HSM supported ECC CurveIds
+
+";

@@ -1,0 +1,53 @@
+//! The `listUsers` command, which shows the users of one HSM.
+
+use crate::tools::grammar::Permission;
+use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::ui::sanitize::shown;
+use protocol::user::{self, UserRow};
+
+pub(super) static COMMAND: Command = Command {
+    name: "listUsers",
+    arguments: &[],
+    summary: "Lists all users of a partition",
+    description: "Shows the users of the first HSM that responds.",
+    example: "listUsers",
+    permission: Some(Permission::of::<user::ListUsers>()),
+    build: |_| Ok(Box::new(ListUsers)),
+};
+
+struct ListUsers;
+
+/// The call of AWS's library that the command's result line names.
+const CALL: &str = "ListUsers";
+
+impl Action for ListUsers {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let reply = session.first_reply(user::ListUsers);
+        let users = reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+        Ok(format_user_table(&users) + &session.build.returned(CALL, Code::SUCCESS))
+    }
+}
+
+const HEADER: &str =
+    "\tIndex\t    User ID    \tUser Type\tUser Name\t\t\t   MofnPubKey\t LoginFailureCnt\t 2FA\n";
+
+fn format_user_table(users: &[UserRow]) -> String {
+    let mut text = format!("\n\tNumber Of Users found {}\n\n{HEADER}", users.len());
+    for (index, user) in (1..).zip(users) {
+        text.push_str(&format!(
+            "\t{index}\t{:>10}\t{}\t\t{:<32}\t{:>3} {:>15}\t\t {:>3}\n",
+            user.id.0,
+            user.user_type,
+            shown(&user.name),
+            yes_or_no(user.quorum_key),
+            user.login_failures,
+            yes_or_no(user.second_factor),
+        ));
+    }
+    text
+}
+
+fn yes_or_no(yes: bool) -> &'static str {
+    if yes { "YES" } else { "NO" }
+}

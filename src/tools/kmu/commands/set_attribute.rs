@@ -1,0 +1,83 @@
+//! The `setAttribute` command, which turns a session key into a token key.
+//!
+//! `OBJ_ATTR_TOKEN` is the only attribute that this command sets. The command prompts for the value.
+
+use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::kmu::session::{Refused, states};
+use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::{Action, Code, Command, NodeState, Session, create};
+use crate::ui::Input;
+use client::keys::copy_to_others;
+use protocol::attribute::{self, Attribute, Value};
+use protocol::key::KeyHandle;
+
+pub(super) static COMMAND: Command = Command {
+    name: "setAttribute",
+    arguments: &[KEY, ATTRIBUTE],
+    summary: "Sets an attribute of an object",
+    description: "\
+Converts a session key to a token key, and copies it to every HSM of the cluster under the same handle.",
+    example: "setAttribute -o 6 -a 1",
+    permission: Some(Permission::of::<attribute::SetAttribute>()),
+    build: |args| Ok(Box::new(SetAttribute { handle: args.handle(&KEY)?, number: args.number(&ATTRIBUTE)? })),
+};
+
+const KEY: Argument =
+    Argument::flag("-o", "object handle", Kind::Handle, "Object handle").help("handle of the key");
+const ATTRIBUTE: Argument =
+    Argument::flag("-a", "attribute constant", Kind::Number, "Attribute ID").help("1 = OBJ_ATTR_TOKEN");
+
+struct SetAttribute {
+    handle: KeyHandle,
+    number: u32,
+}
+
+const VALUE_PROMPT: &str = "\t\tEnter the boolean attribute value (0 or 1):";
+
+/// The call of AWS's library that the command's result line names.
+const CALL: &str = "SetAttribute";
+
+impl Action for SetAttribute {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        let Some(attribute @ Attribute::Token) = Attribute::numbered(self.number) else {
+            return Err(Stop::failed("\n\tThis attribute is either not modifiable or unknown\n"));
+        };
+        let value = prompt_for_flag(session)?;
+        let request = attribute::SetAttribute { handle: self.handle, attribute, value: Value::Byte(value) };
+        let mut states = set_on_holders(session, request);
+        let changed_node = states.iter().find(|(_, code)| *code == Code::SUCCESS).map(|(node, _)| *node);
+        // The key is now a token key on one node. Like a new token key, it has to be copied to all others.
+        if let Some(holder) = changed_node {
+            let handles = [self.handle];
+            let copies = session.watched(async |cluster| copy_to_others(cluster, holder, &handles).await);
+            session.record_copy_errors(&copies);
+            states = create::states(&copies);
+        }
+        session.build.finish(CALL, Code::of_all(&states), &states)
+    }
+}
+
+/// Sets the attribute on the nodes (HSMs) that have the key, and returns each node's result. If no node has the key,
+/// all nodes get the request, so that their errors can be shown.
+fn set_on_holders(session: &mut Session<'_>, request: attribute::SetAttribute) -> Vec<NodeState> {
+    let node_numbers = session.node_numbers();
+    let holders = session.holders(request.handle);
+    let nodes = if holders.is_empty() { node_numbers } else { holders };
+    match session.change(&nodes, request) {
+        Ok(responses) => states(&responses),
+        Err(Refused(node_states)) => node_states,
+    }
+}
+
+fn prompt_for_flag(session: &mut Session<'_>) -> Result<u8, Stop> {
+    session.print("\t\tThis attribute is defined as a boolean value.\n");
+    let Input::Given(answer) = session.console.answer(VALUE_PROMPT) else {
+        return Err(Stop::NoAnswer);
+    };
+    session.log.note(&format!("{VALUE_PROMPT}{}", answer.trim()));
+    match answer.trim() {
+        "0" => Ok(0),
+        "1" => Ok(1),
+        _ => Err(Stop::failed("\nError reading the user input value\n")),
+    }
+}

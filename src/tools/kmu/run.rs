@@ -1,0 +1,91 @@
+//! Runs one command line of `key_mgmt_util` (KMU), reports any failure, and logs the command.
+
+use super::advice::advice;
+use super::commands::help::{list, page};
+use super::failure_summary::summarize_failure;
+use super::{COMMANDS, Command, Session};
+use crate::tools::grammar::{UsageError, split};
+use crate::tools::outcome::{ErrorKind, Outcome};
+use crate::ui::{redact_complete_line, redact_every_word};
+
+/// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
+pub(crate) fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
+    let outcome = run(session, line);
+    if session.log.is_on()
+        && let Some((word, arguments)) = split(line)
+        && let Ok(command) = COMMANDS.find(word)
+    {
+        let line = format!("Command:  {}", redact_complete_line(|line| COMMANDS.redact(line), line));
+        // The log also names the users whose IDs are among the arguments. They are looked up on the first node.
+        let ids = COMMANDS.user_ids(command, arguments);
+        let first_node = 0;
+        session.log_command(command.name, &line, outcome, (first_node, &ids));
+    }
+    outcome
+}
+
+fn run(session: &mut Session<'_>, line: &str) -> Outcome {
+    let Some((word, arguments)) = split(line) else { return Outcome::Done };
+    let command = match COMMANDS.find(word) {
+        Ok(command) => command,
+        Err(unknown) => {
+            // AWS's KMU prints only the list of commands, so a log would not show what went wrong. This tool also
+            // quotes the line, and masks every word of it if the whole line may be a password.
+            let line = line.trim_ascii();
+            let line =
+                if session.console.masks_line() { redact_every_word(line) } else { COMMANDS.redact(line) };
+            session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
+            session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
+            return Outcome::Failed;
+        }
+    };
+
+    let _span = tracing::debug_span!("command", name = %command.name).entered();
+    tracing::debug!("started");
+    session.refused = None;
+    let usage = match COMMANDS.read(command, arguments) {
+        Ok(action) => {
+            // A command without a permission, such as `help`, contacts no HSM, and must not wait for a reconnection.
+            if command.permission.is_some() {
+                session.reconnect();
+            }
+            return match action.run(session) {
+                Ok(text) => {
+                    session.console.list(&text);
+                    Outcome::Done
+                }
+                Err(stop) => {
+                    let summary = summarize_failure(command.name, session, &stop);
+                    let outcome = stop.outcome();
+                    let text = stop.into_text();
+                    session.print(&text);
+                    if outcome == Outcome::Failed {
+                        session.fail(ErrorKind::Execution, &summary);
+                    }
+                    if let Some(advice) = advice(session, command, arguments) {
+                        session.console.hint(&advice);
+                    }
+                    outcome
+                }
+            };
+        }
+        Err(usage) => usage,
+    };
+
+    // A request for help arrives as a usage error, but is no failure.
+    if usage == UsageError::Asked {
+        session.print(&page(command));
+        return Outcome::Done;
+    }
+    report_usage(session, command, arguments, &usage);
+    Outcome::Failed
+}
+
+fn report_usage(session: &mut Session<'_>, command: &Command, arguments: &str, usage: &UsageError) {
+    session.print(&format!("\n\tError: {usage}\n"));
+    session.fail(ErrorKind::Usage, &format!("{} failed: {usage}", command.name));
+    session.print(&page(command));
+    if let Some(hint) = command.usage_hint(arguments, usage, session.secret_word()) {
+        session.console.hint(&hint);
+    }
+}

@@ -1,0 +1,15 @@
+//! What `cloudhsm_mgmt_util` and `key_mgmt_util`, the two tools of Client SDK 3, share besides their grammar.
+
+mod approvals;
+mod attribute;
+mod certificate;
+mod hsm_info;
+mod output_file;
+mod session_core;
+
+pub(crate) use approvals::{ApprovalStatus, IssuedToken};
+pub(crate) use attribute::{printed, random_attributes, wrap_digits};
+pub(crate) use certificate::certificate_kind;
+pub(crate) use hsm_info::hsm_info;
+pub(crate) use output_file::{OutputFile, OutputFileError};
+pub(crate) use session_core::{SessionCore, secret_word};
