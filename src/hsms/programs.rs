@@ -26,7 +26,7 @@ impl Clusters {
     ///
     /// # Errors
     ///
-    /// If this program is not [for programs](Self::for_programs), or a file cannot be written.
+    /// If the cluster was not started for other programs, or a file cannot be written.
     pub(crate) fn environment(&self) -> Result<[(&'static str, PathBuf); 3], ClustersError> {
         let directory = self.directory.clone().ok_or(ClustersError::NotDevelopment)?;
         let members = self.members();

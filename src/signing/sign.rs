@@ -93,7 +93,7 @@ impl SigningJob {
         }
     }
 
-    /// Signs the result of [`read`](Self::read). Returns a report with one line for each file written.
+    /// Signs the result of [`parse`](Self::parse). Returns a report with one line for each file written.
     ///
     /// If other officers are signing into the same directory, this function waits up to five seconds for its turn.
     ///

@@ -40,7 +40,7 @@
 //! 1. **`read`** makes a `Runbook`, which has each line's saved text, its `Role` in an update, and a `ParsedLine` with
 //!    its kind. The parsed lines form the *bare transcript*: lines 1 and 8 are blank there, and the other lines lack
 //!    their *margin* of two spaces. The next two stages see only that text, whose line numbers are those of the file.
-//! 2. **`play`** runs line 2, and a [`Player`] types lines 3 and 6. The [`Journal`] gets the entries, and the result of
+//! 2. **`play`** runs line 2, and a [`Player`] types lines 3 and 6. The `Journal` gets the entries, and the result of
 //!    each command. Entry 3 has lines 4 and 5 as its expected text, beside the text that `loginHSM` has printed.
 //! 3. **`compare`** finds for each entry the changes that would make the bare transcript match.
 //! 4. **`report`** joins the changes into a [`Playback`] of the bare transcript. `Layout::apply_to_file` puts the prose

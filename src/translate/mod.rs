@@ -23,7 +23,7 @@
 //! | Line | [`Rewrite`] | Why |
 //! | --- | --- | --- |
 //! | 1 | `Needless` | `cloudhsm-cli` always encrypts. |
-//! | 2 | `Same` | The password is replaced with the marker of a new [`Variable`], `CO_ADMIN_PASSWORD`. |
+//! | 2 | `Same` | The password is replaced with the marker of a new `Variable`, `CO_ADMIN_PASSWORD`. |
 //! | 3 | `Same` | The `y` confirms the command. Handle 7 becomes a filter, and attribute 134 gets its name. |
 //! | 5 | `Lost` | `info` has no equivalent, so the rule records a gap. |
 //!

@@ -59,7 +59,6 @@ pub(crate) use script::{
 };
 pub use script::{EchoedBy, Script};
 pub(crate) use signal_listener::{ENDING_SIGNALS, set_signal_handler};
-#[cfg(feature = "service")]
 pub(crate) use signal_listener::{KEYBOARD_SIGNALS, Sender};
 pub(crate) use signals::{before_exit_by_signal, exit_by_signal, not_ignored};
 pub(crate) use stream::{Stream, exit_with_usage, write_stdout};
@@ -73,7 +72,7 @@ use protocol::Secret;
 
 /// The input and output of a session's commands.
 ///
-/// The table shows what the methods do for four kinds of user. The first two use a [`Terminal`], which assumes an
+/// The table shows what the methods do for four kinds of user. The first two use a `Terminal`, which assumes an
 /// expect script until it has detected a person. Commands from a pipe, or from the options `-c` and `-f`, are read by
 /// a [`Script`]. A transcript is a file with a saved session, which the subcommand `check` plays again to compare the
 /// output.

@@ -116,13 +116,6 @@ impl SharedLogin {
         &self.login
     }
 
-    /// Sets the password for connections that join from now on. Nothing here calls it; it is kept for programs that
-    /// change their own password while they hold this login.
-    pub fn set_password(&mut self, password: Secret) {
-        self.login.password = password;
-        self.responses = Mutex::default();
-    }
-
     /// Logs in on each of the cluster's connections that has no login.
     pub async fn join(&self, cluster: &mut Cluster) {
         let logged_out = cluster.servers().iter().filter(|server| server.login().is_none());

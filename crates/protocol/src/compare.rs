@@ -120,8 +120,7 @@ impl KeyFingerprint {
 }
 
 /// The two highest bits of [`KeyFingerprint::approved`], which hold the key's marks. The number of approved changes
-/// never gets that high. Because the marks are part of that number, even an HSM of an earlier release stores and copies
-/// them.
+/// never gets that high. Stores and masked objects have the marks as a part of that number.
 pub const MARKS: u32 = 0b11 << 30;
 
 /// The maximum number of keys in one reply, or page. This keeps a reply within a few hundred kilobytes.

@@ -3,7 +3,6 @@
 //! * [`operation`] is the table of all requests and their replies.
 //! * [`message`] defines the frames that carry them.
 //! * [`refusal`] is the closed list of errors that an HSM returns.
-//! * [`release`] describes the protocol versions.
 //! * [`restriction`] lists what AWS's clusters reject, for each combination of HSM type and mode.
 //!
 //! The other modules define the request and reply types by subject, such as [`user`], [`session`],

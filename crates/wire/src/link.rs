@@ -214,7 +214,7 @@ impl Link {
         self.frames.next().now_or_never().is_none()
     }
 
-    /// Sends an encoded [`Call`] and waits for its response.
+    /// Sends an encoded [`Call`](protocol::message::Call) and waits for its response.
     ///
     /// # Errors
     ///

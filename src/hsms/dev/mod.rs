@@ -16,9 +16,7 @@ mod throwaway;
 
 pub(crate) use cluster_type::{ClusterModeError, TypeArguments};
 pub(crate) use error::DevError;
-#[cfg(feature = "service")]
-pub(crate) use sharing::injectors_in;
-pub(crate) use sharing::is_stopped;
+pub(crate) use sharing::{injectors_in, is_stopped};
 pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 
 use std::fs::{self, File};

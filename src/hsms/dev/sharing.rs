@@ -25,7 +25,6 @@ pub(super) const NOT_STARTED: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::
 
 /// Returns the injectors of faults for the HSMs in a directory. If a development cluster runs there, they are numbered
 /// as its programs number the servers: in the order of the configuration, and without the disabled servers.
-#[cfg_attr(not(feature = "service"), expect(dead_code, reason = "only the program hsmd calls this"))]
 pub(crate) fn injectors_in(directory: &Path) -> Result<Vec<Injector>, DirectoryError> {
     let hsms = hsm_directories(directory)?;
     let sockets = read_sockets(directory);

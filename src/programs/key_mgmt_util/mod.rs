@@ -1,5 +1,5 @@
 //! The program `key_mgmt_util`: its command line, its choice of HSMs, and its exit code. The tool's commands are in
-//! [`crate::tools::kmu`].
+//! `tools::kmu`.
 //!
 //! "The console" has two meanings here. The console's configuration is that of `cloudhsm_mgmt_util`, whereas a
 //! `console` value is the input and output of a session.

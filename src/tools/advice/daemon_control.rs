@@ -29,7 +29,6 @@ pub(crate) fn start_command(dir: &Path) -> String {
 }
 
 /// Returns the command that stops a cluster.
-#[cfg_attr(not(feature = "service"), expect(dead_code, reason = "only the program hsmd calls this"))]
 pub(crate) fn stop_command(dir: &Path) -> String {
     if belongs_to_unit(dir) {
         "systemctl stop hsmd".to_owned()

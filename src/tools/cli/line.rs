@@ -53,7 +53,7 @@ impl LineError {
     }
 }
 
-/// Works like [`read`], with a typed error.
+/// Parses one line of the interactive mode.
 pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
     let usage =
         |text: String| LineError { is_help: false, text, successor: None, kind: outcome::ErrorKind::Usage };

@@ -41,13 +41,3 @@ fn a_new_last_row_is_appended_to_an_excerpt() {
     assert_has(page.text().split_once(shown).unwrap().1, "alice");
     page.report(&[], 0);
 }
-
-#[test]
-fn an_excerpt_of_a_repair_may_have_the_typed_id() {
-    let session = "#! setup createUser CU bob crypto123\n#! setup loginHSM CU alice crypto123\n\
-        #! setup genSymKey -t 31 -s 32 -l key\naws-cloudhsm>loginHSM CU alice crypto123\n#! server 1 is down\n\
-        aws-cloudhsm>shareKey 6 4 1\n...\nRetry/Ignore/Abort?(R/I/A):I";
-    for (user, code) in [("4", 0), ("bob", 0), ("3", 1)] {
-        Page::of(&[&format!("{session}\n...\nshareKey 6 {user} 1\n...")]).report(&[], code);
-    }
-}

@@ -146,11 +146,14 @@ fn a_login_before_activation_gets_one_hint() {
 }
 
 #[test]
-fn the_help_of_cloudhsm_cli_may_be_wrapped_at_any_width() {
+fn help_is_not_compared_but_a_command_without_its_prompt_is_found_there() {
     let recorded = run(&mut console(&["record", "--dev", "1", "-"]), "user list\nuser list --help\n")
         .with_code(0)
         .stdout;
     assert_has(&recorded, "Print help");
-    check(&[Kept::new(&recorded.replace("Print help", "Print\n    help")).path()]).with_code(0);
-    check(&[Kept::new(&recorded.replace("Print help", "Print\n    hints")).path()]).with_code(1);
+    check(&[Kept::new(&recorded.replace("Print help", "Print\n    hints")).path()]).with_code(0);
+
+    let help = "#! cluster 1\naws-cloudhsm>help listUsers\nThe words of another release.\n";
+    check(&[Kept::new(help).path()]).with_code(0);
+    check(&[Kept::new(&format!("{help}deleteUser CU app_user\n")).path()]).with_code(1);
 }

@@ -42,7 +42,7 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
 #[test]
 fn a_plain_transcript_may_be_named_like_a_page() {
     for (session, code) in [
-        ("Command: help\nWrong.", 1),
+        ("Command: loginStatus\nWrong.", 1),
         ("aws-cloudhsm>listUsers\nWrong.\n=====", 1),
         ("aws-cloudhsm>genSymKey\nUnknown command genSymKey\nhelp lists all commands", 0),
     ] {

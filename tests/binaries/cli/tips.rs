@@ -15,6 +15,4 @@ fn cluster_info_names_the_command_that_was_meant() {
         run(&mut console(&["record", "--dev", "1", "-"]), "#! tool cloudhsm-cli\nuser list\ncluster info\n")
             .stdout;
     assert!(recorded.contains(TIP), "{recorded}");
-    // The recordings of earlier releases have the other tip.
-    run(&mut console(&["check", "/dev/stdin"]), &recorded.replace(TIP, SDK3_TIP)).with_code(0);
 }

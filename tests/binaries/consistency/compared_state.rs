@@ -100,7 +100,7 @@ fn each_changing_operation_has_a_row() {
     let rows = include_str!("../../../crates/protocol/src/operation.rs")
         .lines()
         .filter(|row| row.contains(" Change,") && row.contains("->"));
-    let changing: BTreeSet<_> = rows.map(|row| row.split_whitespace().nth(1).unwrap()).collect();
+    let changing: BTreeSet<_> = rows.map(|row| row.split_whitespace().next().unwrap()).collect();
     assert_eq!(changing, TABLE.iter().map(|(name, _)| *name).collect());
 
     for (name, row) in TABLE {

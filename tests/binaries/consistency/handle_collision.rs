@@ -20,7 +20,7 @@ fn the_key_of_one_hsm_is_kept() {
 }
 
 #[test]
-fn transcripts_with_the_earlier_remarks_pass() {
+fn a_reworded_report_of_differences_is_updated_without_accepting_failures() {
     let (cluster, _daemons) = with_collision();
     let config = cluster.config();
     let with_login = |arguments: &[&str]| {
@@ -30,14 +30,10 @@ fn transcripts_with_the_earlier_remarks_pass() {
     assert!(with_login(&[utf8(&config), "--output", "json"]).stdout.contains("\"unordered\":true"));
 
     let path = cluster.path("saved.transcript");
-    for (remark, code) in [
-        ("changed on both sides of a network partition: repair it with syncKey or syncHSM", 0),
-        ("changed on both sides of a cut: it stays so until syncKey or syncHSM", 0),
-        ("changed on both sides", 1),
-    ] {
-        fs::write(&path, recorded.replace(REMARK, remark)).unwrap();
-        with_login(&["check", "--config", utf8(&config), utf8(&path)]).with_code(code);
-    }
+    fs::write(&path, recorded.replace(REMARK, "changed on both sides")).unwrap();
+    with_login(&["check", "--config", utf8(&config), utf8(&path)]).with_code(1);
+    with_login(&["check", "--update", "--config", utf8(&config), utf8(&path)]).with_code(0);
+    assert_eq!(fs::read_to_string(&path).unwrap(), recorded);
 }
 
 fn assert_repaired(holders: &[u32], others: &[u32]) {

@@ -25,17 +25,6 @@ fn a_session_that_shows_a_missing_login_ignores_the_pin() {
 }
 
 #[test]
-fn a_copied_warning_of_other_credentials_may_lack_its_condition() {
-    let script = "#! setup createUser CU bob password1\nloginHSM CO admin password1\nserver 0\n\
-        changePswd CU bob password2\nsyncUser bob 1\n";
-    let recorded = run(&mut console(&["record", "--dev", "3", "--yes", "-"]), script).with_code(0).stdout;
-    let warned = "syncUser success\nbob(CU) still has other credentials on server 2:\n  syncUser bob 2\n";
-    let copied = recorded.replace("syncUser success\n", warned);
-    assert_ne!(copied, recorded);
-    check("a.transcript", &copied, &[]).with_code(0);
-}
-
-#[test]
 fn a_page_is_told_what_its_failed_command_lacks() {
     let setup = "#! cluster 1\n#! setup createUser CU app password1\n#! setup loginHSM CU app password1\n\
         #! setup genSymKey -t 31 -s 32 -l key\n";

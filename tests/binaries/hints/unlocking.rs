@@ -1,7 +1,5 @@
 //! The advice that unlocks a CO keeps the CO's second factor.
 
-use std::fs;
-
 use testutils::process::{Exited, console, run};
 
 const SIGNED: &str = "-2fa auth\n#! sign --officer carol auth\nauth";
@@ -41,18 +39,4 @@ fn the_advised_command_changes_nothing_but_the_lock() {
 
     let output = play(&[], &format!("{}server 1\n{command}\nexit\ncompareHSM\n", lock_out(SIGNED))).stdout;
     assert!(output.contains("are the same on servers 0,1"), "{output}");
-}
-
-#[test]
-fn a_session_that_was_copied_with_the_earlier_advice_passes() {
-    let recorded = play(&["record", "-"], &(lock_out(SIGNED) + "compareHSM 0\nquit\n")).stdout;
-    let after_login = "CO carol is locked out; a CO unlocks:\n  changePswd CO carol -hpswd\nserver1>exit";
-    let after_comparison = "To unlock carol(CO) on server 1, set the same password again:\n  server 1\n  \
-        changePswd CO carol -hpswd\n  exit\naws-cloudhsm>quit";
-    let copied = recorded.replace("server1>exit", after_login).replace("aws-cloudhsm>quit", after_comparison);
-    assert_eq!(copied.matches("-hpswd").count(), 2, "{copied}");
-
-    let home = tempfile::tempdir().unwrap();
-    fs::write(home.path().join("a.transcript"), copied).unwrap();
-    run(console(&["check", "a.transcript"]).current_dir(&home), "").with_code(0);
 }

@@ -24,9 +24,9 @@
 //! use cloudhsm::wire::Limits;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
-//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
-//! # let dials = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! # use cloudhsm::internal::runner::{ClusterPlan, Runner, Tool};
+//! # let runner = Runner::start(ClusterPlan { nodes: Some(2), ..Default::default() }, &Default::default())?;
+//! # let dials = runner.dials(Tool::Cmu, None)?;
 //! # tokio::runtime::Runtime::new()?.block_on(async {
 //! // A `Dial` has what is needed to connect to one server. `Dial::new` makes it from the configuration.
 //! let mut cluster = Cluster::new(dials, Limits::default(), Interrupt::default());

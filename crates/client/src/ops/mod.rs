@@ -28,10 +28,10 @@
 //! use cloudhsm::protocol::key::{Curve, Hash, KeySpec, KeyTemplate, Lifetime, SignScheme};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
-//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
-//! # testbed.set_up("createUser CU alice crypto12")?;
-//! # let seeds = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! # use cloudhsm::internal::runner::{ClusterPlan, Runner, Tool};
+//! # let runner = Runner::start(ClusterPlan { nodes: Some(2), ..Default::default() }, &Default::default())?;
+//! # runner.set_up("createUser CU alice crypto12")?;
+//! # let seeds = runner.dials(Tool::Cmu, None)?;
 //! // The seeds are the addresses of one or more HSMs. `Settings::of` reads them from a configuration file.
 //! let client = Client::new(Settings::new(seeds));
 //! client.log_in("alice", "crypto12")?;
@@ -69,10 +69,10 @@
 //! use cloudhsm::protocol::wrapping::Gcm;
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let plan = cloudhsm::testbed::ClusterPlan { nodes: Some(2), ..Default::default() };
-//! # let testbed = cloudhsm::testbed::Testbed::start(plan, &Default::default())?;
-//! # testbed.set_up("createUser CU alice crypto12")?;
-//! # let seeds = testbed.dev().ok_or("no cluster")?.dials.clone();
+//! # use cloudhsm::internal::runner::{ClusterPlan, Runner, Tool};
+//! # let runner = Runner::start(ClusterPlan { nodes: Some(2), ..Default::default() }, &Default::default())?;
+//! # runner.set_up("createUser CU alice crypto12")?;
+//! # let seeds = runner.dials(Tool::Cmu, None)?;
 //! # let client = cloudhsm::client::Client::new(cloudhsm::client::Settings::new(seeds));
 //! # client.log_in("alice", "crypto12")?;
 //! let template = KeyTemplate {

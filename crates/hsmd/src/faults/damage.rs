@@ -34,8 +34,8 @@ pub(crate) fn is_counted(terms: &Terms) -> bool {
 /// Returns whether a `hangs up after N` that is due may close the connection after the response to this request.
 ///
 /// After their prompt, `syncUser` and `syncKey` extract the user or key again, in a request that is not counted.
-/// Likewise, `setAttribute` may first read the key and its users. Sessions that were recorded with earlier releases do
-/// not expect the connection to close there, so the fault waits for a later request.
+/// Likewise, `setAttribute` may first read the key and its users. The author of a transcript cannot see these
+/// requests, so the fault waits for a later request.
 pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
     is_counted(terms)
         || !matches!(

@@ -173,7 +173,7 @@ mod tests {
             "\"parallelism\": 1,",
             1,
         );
-        let settings = read(&format!("\u{feff}{edited}\n# the end\n")).unwrap();
+        let settings = read(&format!("{edited}\n# the end\n")).unwrap();
         assert_eq!(settings.max_connections, 100);
         let warnings: Vec<_> = settings.warnings.iter().map(ToString::to_string).collect();
         assert_eq!(

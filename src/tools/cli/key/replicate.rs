@@ -80,11 +80,7 @@ impl Replicate {
             self.warn_of_other_credentials(session, &key, original, source_users.on(source_hsm));
         }
 
-        let key = match view(session, &names, &key) {
-            // HSMs of earlier releases show an admin no attributes.
-            Err(_) if !session.is_crypto_user() => None,
-            viewed => viewed?,
-        };
+        let key = view(session, &names, &key)?;
         success(KeyAndMessage { key, message: "Successfully replicated key" })
     }
 

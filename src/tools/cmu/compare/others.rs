@@ -144,8 +144,8 @@ pub(in crate::tools::cmu) fn compare_settings(
 
 /// Compares the M values of the two services that COs approve.
 ///
-/// The requests do not count toward an injected fault such as `server 1 dies after 2`, because the numbers in
-/// transcripts of earlier releases do not include them.
+/// The requests do not count toward an injected fault such as `server 1 dies after 2`, so that such a number
+/// denotes the same request with and without them.
 fn compare_m_values(
     session: &mut Session<'_>,
     inventories: &mut Inventories,

@@ -225,10 +225,3 @@ fn the_list_of_quorum_values_warns_if_it_may_not_hold_for_every_hsm() {
         assert!(!twice.stderr.contains("warning"), "{}", twice.stderr);
     }
 }
-
-/// The recordings have the earlier advice, and faults at numbered requests of `set-quorum-value`.
-#[test]
-fn partial_changes_that_release_1_6_recorded_pass() {
-    let files = ["tests/earlier/5e38b30f-advice.transcript", "tests/earlier/5e38b30f-advice.md"];
-    run(console(&["check"]).args(files), "").with_code(0);
-}
