@@ -147,9 +147,9 @@ impl Clusters {
         let mut injected = self.injected.borrow_mut();
         // The upper 32 bits are the process ID, which keeps fault IDs unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);
-        // A fault is *watched* if the HSMs get its ID, and only a watched fault is reported as never fired. `Connection` is a
-        // fault of new connections. It is watched only during a session of `cloudhsm_mgmt_util` or `key_mgmt_util`,
-        // because those tools keep their connections, and so may never meet it.
+        // A fault is *watched* if the HSMs get its ID, and only a watched fault is reported as never fired.
+        // `Connection` is a fault of new connections. It is watched only during a session of `cloudhsm_mgmt_util` or
+        // `key_mgmt_util`, because those tools keep their connections, and so may never meet it.
         let keeps_connections = matches!(tool, Some(Tool::Cmu | Tool::Kmu));
         let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Connection(_));
         let servers = faults::inject_and_report_loss(

@@ -1,7 +1,7 @@
 //! Decides which line runs next, and in which session.
 //!
-//! Every session of the three tools is opened by a [`Runner`], whether its lines come from a terminal, a pipe, a file, a
-//! set-up or a transcript. `commands` has the loop that reads and runs the lines of one session.
+//! Every session of the three tools is opened by a [`Runner`], whether its lines come from a terminal, a pipe, a file,
+//! a set-up or a transcript. `commands` has the loop that reads and runs the lines of one session.
 //!
 //! A *directive* is a line that begins with `#!`, and is an instruction for the runner, not for the tool. It may start
 //! another session, inject a fault, or run a *set-up*, which is a list of commands that create users and keys.

@@ -1,8 +1,8 @@
 //! Says what one command means, in each of the three tools.
 //!
-//! [`cmu`] has the commands of the management console, `cloudhsm_mgmt_util`, and [`kmu`] those of `key_mgmt_util`. These
-//! two *old tools* follow AWS's Client SDK 3. They share their [`grammar`], and the code in [`sdk3`]. [`cli`] has the
-//! commands of Client SDK 5's `cloudhsm-cli`.
+//! [`cmu`] has the commands of the management console, `cloudhsm_mgmt_util`, and [`kmu`] those of `key_mgmt_util`.
+//! These two *old tools* follow AWS's Client SDK 3. They share their [`grammar`], and the code in [`sdk3`]. [`cli`] has
+//! the commands of Client SDK 5's `cloudhsm-cli`.
 //!
 //! Each tool implements [`Session`] in its file `dispatch.rs`. [`Tool`] tells which tool a line is meant for.
 

@@ -10,8 +10,8 @@ use zeroize::Zeroizing;
 
 use super::AccessError;
 
-/// Stands for malformed bytes in decoded text. Unicode reserves this code point for such internal use, whereas valid text
-/// may contain a replacement character.
+/// Stands for malformed bytes in decoded text. Unicode reserves this code point for such internal use, whereas valid
+/// text may contain a replacement character.
 pub(super) const MALFORMED: char = '\u{ffff}';
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -37,7 +37,8 @@ impl Decoder {
         Self { inner: encoding_of(head).0.new_decoder(), substitute: MALFORMED }
     }
 
-    /// Returns a decoder for what a person types, which is UTF-8. Malformed bytes become a visible replacement character.
+    /// Returns a decoder for what a person types, which is UTF-8. Malformed bytes become a visible replacement
+    /// character.
     #[must_use]
     pub fn for_terminal() -> Self {
         Self { inner: UTF_8.new_decoder_without_bom_handling(), substitute: REPLACEMENT_CHARACTER }
@@ -57,8 +58,8 @@ impl Decoder {
         // The text may be a secret, and a growing string would leave copies of it in freed memory.
         let capacity = self.inner.max_utf8_buffer_length(bytes.len()).unwrap_or_default();
         let mut text = Zeroizing::new(String::with_capacity(capacity));
-        // Each call touches all the room that it is given, and returns at the next malformed byte. So the room is small,
-        // or a binary file would take quadratic time.
+        // Each call touches all the room that it is given, and returns at the next malformed byte. So the room is
+        // small, or a binary file would take quadratic time.
         let mut piece = Zeroizing::new(String::with_capacity(capacity.clamp(char::MAX_LEN_UTF8, MAX_PIECE)));
         loop {
             let (result, read) = self.inner.decode_to_string_without_replacement(bytes, &mut piece, is_last);

@@ -1,7 +1,7 @@
 //! Reads whole text files, and writes their new content in the same encoding.
 //!
-//! A password or a command is the same however its file was saved. A line with malformed text is refused, unless it is a
-//! comment, which an editor may have saved in any encoding.
+//! A password or a command is the same however its file was saved. A line with malformed text is refused, unless it is
+//! a comment, which an editor may have saved in any encoding.
 
 use std::collections::VecDeque;
 use std::mem;

@@ -15,8 +15,8 @@ use super::search::KeyRef;
 use super::stored_certificate::CertificateId;
 use super::{Refusal, Reply, Request};
 
-/// The protocol version, which covers the messages, the operations, the refusals and replication. A release that changes
-/// any of these raises the version. A program speaks only this version.
+/// The protocol version, which covers the messages, the operations, the refusals and replication. A release that
+/// changes any of these raises the version. A program speaks only this version.
 pub const VERSION: u16 = 13;
 
 /// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.

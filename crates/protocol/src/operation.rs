@@ -10,7 +10,8 @@
 //!    implementation is empty unless the operation names a user or a key.
 //! 2. Append a row to the table. Raise the protocol's [`VERSION`](super::message::VERSION), once for each release.
 //! 3. In the `hsm` crate's module for the same subject, implement `Decide`, which works out the HSM's response.
-//! 4. In `src/tools/cmu/json/data.rs`, implement `Data` for its reply, unless another operation has the same reply type.
+//! 4. In `src/tools/cmu/json/data.rs`, implement `Data` for its reply, unless another operation has the same reply
+//!    type.
 //!
 //! The compiler reports any step that is missing. A new audit opcode also needs a name in `audit/text.rs` of
 //! the `hsm` crate, which a test checks.

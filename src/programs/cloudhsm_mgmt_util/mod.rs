@@ -1,7 +1,7 @@
 //! The program `cloudhsm_mgmt_util`, which is also called the management console.
 //!
-//! The program runs a session of the commands in `crate::tools::cmu`. Its subcommands, such as `check` and `sign`, run instead
-//! of a session. In this file, a plain "console" is the session's input and output.
+//! The program runs a session of the commands in `crate::tools::cmu`. Its subcommands, such as `check` and `sign`, run
+//! instead of a session. In this file, a plain "console" is the session's input and output.
 
 mod arguments;
 mod batch;

@@ -1,4 +1,5 @@
-//! Implements [`tools::Session`] for `cloudhsm-cli`: parses each line, runs its command, and prints the response or the error.
+//! Implements [`tools::Session`] for `cloudhsm-cli`: parses each line, runs its command, and prints the response or the
+//! error.
 
 use super::{
     CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,

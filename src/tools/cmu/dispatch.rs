@@ -1,5 +1,5 @@
-//! Implements [`tools::Session`] for the management console, `cloudhsm_mgmt_util`: finds each line's command, runs it, and logs
-//! it.
+//! Implements [`tools::Session`] for the management console, `cloudhsm_mgmt_util`: finds each line's command, runs it,
+//! and logs it.
 //!
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 

@@ -1,4 +1,5 @@
-//! Implements [`tools::Session`] for `key_mgmt_util`: runs each line, and adds a hint if the line belongs somewhere else.
+//! Implements [`tools::Session`] for `key_mgmt_util`: runs each line, and adds a hint if the line belongs somewhere
+//! else.
 
 use super::{COMMANDS, Session, run_line};
 use crate::tools::advice::misplaced::{self, Prompt};

@@ -400,8 +400,8 @@ fn is_hidden_failure(command: &Command, outputs: &[&Output]) -> bool {
         || !(states_failure || (shows_last_in_full && command.missing_answer.is_none()))
 }
 
-/// Returns whether a page shows none of this output, and need not. A command at a prompt that has failed may not omit its
-/// output, if the page then would not show the failure.
+/// Returns whether a page shows none of this output, and need not. A command at a prompt that has failed may not omit
+/// its output, if the page then would not show the failure.
 fn omits_output(command: &Command, output: &Output, omissions: Omissions) -> bool {
     let must_show_failure = omissions == Omissions::None && command.source == Source::Prompted;
     shows_nothing(&output.expected) && !must_show_failure

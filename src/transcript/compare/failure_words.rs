@@ -21,8 +21,8 @@ const DIFFERENCE_MARKER: &str = " differ";
 const SUCCESS_MARKERS: [&str; 3] = [" success", "SUCCESS", "\"error_code\": 0"];
 
 /// Takes the output of a command that has failed now, and returns whether the command did better when the file was
-/// saved. That is so if the `expected` text shows neither a failure nor a difference, or shows fewer failures, or more successes than the `printed`
-/// text.
+/// saved. That is so if the `expected` text shows neither a failure nor a difference, or shows fewer failures, or more
+/// successes than the `printed` text.
 pub(super) fn is_worse(expected: &str, printed: &str) -> bool {
     let failures = count(expected, &FAILURE_MARKERS);
     (failures == 0 && count(expected, &[DIFFERENCE_MARKER]) == 0)

@@ -46,9 +46,9 @@ pub fn collision_warning(
     neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
 }
 
-/// Returns options of `hsmd cluster init --from-backup`, such as `--nodes 3 --net 127.0.2.0 --first-node 3`, for a clone
-/// in `dir` that can run beside its source. Returns `None` if no addresses are free. `first_node` is the user's own
-/// choice, which is kept.
+/// Returns options of `hsmd cluster init --from-backup`, such as `--nodes 3 --net 127.0.2.0 --first-node 3`, for a
+/// clone in `dir` that can run beside its source. Returns `None` if no addresses are free. `first_node` is the user's
+/// own choice, which is kept.
 #[must_use]
 pub fn free_clone_options(dir: &Path, backup: &Backup, first_node: Option<u32>) -> Option<String> {
     let source = &backup.settings;

@@ -71,8 +71,8 @@ pub enum RestoreError {
 ///
 /// # Errors
 ///
-/// Fails if a program listens on one of the addresses, `dir` is not empty, a file cannot be written, or an HSM would get
-/// the node ID of one of the backup's members.
+/// Fails if a program listens on one of the addresses, `dir` is not empty, a file cannot be written, or an HSM would
+/// get the node ID of one of the backup's members.
 pub fn restore(dir: &Path, backup: &Backup, options: &RestoreOptions) -> Result<Restoration, RestoreError> {
     let mut members = backup.settings.members.clone();
     if members.is_empty() {
