@@ -28,8 +28,8 @@ const WORDS: [(&str, &str); 12] = [
 const WORDS_IN_TYPES: [(&str, &str); 3] =
     [("making", "generate, import"), ("question", "request, prompt"), ("room", "capacity, layer")];
 
-/// The one name with such a word that the manual's Rust interface has: `Round::Rehearse`.
-const FIXED_NAME: &str = "Rehearse";
+/// The names with such a word that the public Rust interface has: `Round::Rehearse` and `Submission::rehearsed`.
+const FIXED_NAMES: [&str; 2] = ["Rehearse", "rehearsed"];
 
 /// Openings that hide the subject of a doc comment.
 const OPENINGS: [&str; 7] = ["It ", "Its ", "Those ", "The same ", "The same,", "The same.", "They "];
@@ -87,7 +87,9 @@ fn checked_sources() -> Vec<(PathBuf, String)> {
 
 fn private_words(text: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for name in BTreeSet::from_iter(names_in(text)).iter().filter(|name| *name != FIXED_NAME) {
+    for name in
+        BTreeSet::from_iter(names_in(text)).iter().filter(|name| !FIXED_NAMES.contains(&name.as_ref()))
+    {
         let in_type = replacement(name, &WORDS_IN_TYPES).filter(|_| name.starts_with(char::is_uppercase));
         found.extend(replacement(name, &WORDS).or(in_type).map(|term| format!("`{name}`: use {term}")));
     }

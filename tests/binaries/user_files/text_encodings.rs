@@ -64,8 +64,8 @@ const READERS: [Reader; 20] = [
     config("key_mgmt_util $FILE singlecmd listUsers", CONSOLE, "admin"),
     config("cloudhsm-cli --config $FILE user list", SDK5, "admin"),
     config("configure -a 127.0.0.9 --cmu-config $FILE && tr -d '\\000' <$FILE", CONSOLE, "127.0.0.9"),
-    config("configure-cli -a 127.0.0.9 --config $FILE && cat $FILE", SDK5, "127.0.0.9"),
-    config("configure-pkcs11 -a 127.0.0.9 --config $FILE && cat $FILE", SDK5, "127.0.0.9"),
+    config("configure-cli -a 127.0.0.9 --config $FILE && tr -d '\\000' <$FILE", SDK5, "127.0.0.9"),
+    config("configure-pkcs11 -a 127.0.0.9 --config $FILE && tr -d '\\000' <$FILE", SDK5, "127.0.0.9"),
     config("chmod go= $FILE; ln -f $FILE copy/hsmd.json; hsmd audit copy", "hsm0/hsmd.json", "CN_"),
     Reader {
         command: r#"sed "s/customerCA.crt/$FILE/" cloudhsm-pkcs11.cfg > ca.cfg; cloudhsm-cli --config ca.cfg user list"#,
