@@ -11,9 +11,7 @@ pub(crate) fn run(bytes: &[u8]) {
     if text.len() > MAX {
         return;
     }
-    // A file's line endings are unified when it is read.
-    let text = files::with_line_feeds(text);
-    let (expected, printed) = text.split_once('\0').unwrap_or((&text, &text));
+    let (expected, printed) = text.split_once('\0').unwrap_or((text, text));
     let merged = with_wildcards(expected, printed);
     // `[caution]` stands for several lines, and the console never prints it.
     if !text.contains("[caution]") {

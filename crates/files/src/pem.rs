@@ -168,21 +168,31 @@ fn decode(label: &str, body: &str) -> Option<Pem> {
 
 /// Returns the ASCII text of a PEM file, with each line trimmed.
 ///
-/// PEM is ASCII, so everything else can be dropped, such as a comment in any encoding.
+/// PEM is ASCII, so it needs no decoding, and all other bytes are dropped. That also suits a concatenation of files in
+/// UTF-8 and UTF-16.
 #[must_use]
 pub fn pem_lines(content: &[u8]) -> Zeroizing<String> {
-    let to_ascii = |character| match character {
-        '\u{a0}' => Some(' '),
-        '\0' | '\u{80}'.. => None,
-        _ => Some(character),
+    let to_ascii = |byte: &u8| match byte {
+        // This is the last byte of a non-breaking space, in any encoding.
+        0xa0 => Some(' '),
+        0 | 0x80.. => None,
+        _ => Some(char::from(*byte)),
     };
     // Allocate once: a growing string would leave copies of a private key in freed memory.
     let mut ascii = Zeroizing::new(String::with_capacity(content.len()));
-    ascii.extend(crate::decode_lossily(content).chars().filter_map(to_ascii));
+    ascii.extend(content.iter().filter_map(to_ascii));
     let mut lines = Zeroizing::new(String::with_capacity(ascii.len().saturating_add(1)));
     for line in crate::lines(&ascii) {
         lines.push_str(line.trim());
         lines.push('\n');
     }
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn files_in_different_encodings_may_be_concatenated() {
+        assert_eq!(*super::pem_lines(b"\xff\xfeA\0\r\0\n\0\xef\xbb\xbfB\n"), "A\nB\n");
+    }
 }

@@ -3,7 +3,6 @@
 //! A password or a command is the same however its file was saved. A line with malformed text is refused, unless it is
 //! a comment, which an editor may have saved in any encoding.
 
-use std::collections::VecDeque;
 use std::mem;
 use std::ops::Deref;
 use std::path::Path;
@@ -95,12 +94,14 @@ impl Text {
         } else if encoding == UTF_16BE {
             content.extend(text.encode_utf16().flat_map(u16::to_be_bytes));
         } else {
-            // Two comments can be alike in the text and differ in the file, so each is restored once, in order.
-            let mut comments: VecDeque<_> = self.foreign_comments.iter().collect();
+            // Two comments can be alike in the text and differ in the file, so they are restored in order. A comment
+            // that the new text has more often, as in a copied entry, starts again with the first.
+            let mut comments: Vec<_> = self.foreign_comments.iter().collect();
             for (line, ending) in lines_with_endings(text) {
                 let is_same = |(comment, _): &&(String, _)| comment == line;
                 let index = line.contains('\u{fffd}').then(|| comments.iter().position(is_same)).flatten();
-                let saved = index.and_then(|index| comments.remove(index));
+                let saved = index.map(|index| comments.remove(index));
+                comments.extend(saved);
                 content.extend(saved.map_or(line.as_bytes(), |(_, bytes)| bytes));
                 content.extend(ending.as_bytes());
             }
@@ -156,6 +157,7 @@ mod tests {
         assert_eq!(&*text, "# f\u{fffd}r\r\nä\r\n\r\n# f\u{fffd}r\r // \u{fffd}x");
         let updated = text.encode("ö\n# f\u{fffd}r\n# f\u{fffd}r\n // \u{fffd}x\n");
         assert_eq!(updated, b"\xef\xbb\xbf\xc3\xb6\n# f\xfcr\n# f\xf6r\n // \x93x\n");
+        assert_eq!(text.encode(" // \u{fffd}x\n // \u{fffd}x"), b"\xef\xbb\xbf // \x93x\n // \x93x");
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! # Adding a property
 //!
 //! Add a field to [`KeyProperties`] and a variant at the end of `Tagged`. The compiler then requires its
-//! conversions, its protocol version, and a rule for merging two values.
+//! conversions, and a rule for merging two values.
 
 use std::sync::Arc;
 

@@ -24,7 +24,7 @@ use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::{Form, Guess};
 use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
-use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation};
+use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation, resembles_input};
 use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::{ParsedLine, Source};
 
@@ -242,13 +242,23 @@ impl Evaluation {
 
         // A command without its prompt among those lines must still be reported.
         let printed = words(&output.printed);
+        let is_page = self.form.shows_excerpts();
         let is_lost_step = |line: &str| {
-            let has_arguments = line.split_whitespace().count() > 1;
-            has_arguments && is_promptless(line, output, Guess::Narrow) && !printed.contains(&words(line))
+            if is_page {
+                // A page may show the help of AWS's tool, which has commands' names on lines of their own.
+                let has_arguments = line.split_whitespace().count() > 1;
+                return has_arguments
+                    && is_promptless(line, output, Guess::Narrow)
+                    && !printed.contains(&words(line));
+            }
+            let after_first_word = line.trim().split_once(' ').map_or("", |(_, rest)| rest);
+            let is_step = resembles_input(line)
+                || [line, after_first_word].iter().any(|text| is_promptless(text, output, Guess::Narrow));
+            is_step && !output.printed.lines().any(|printed| words(printed) == words(line))
         };
         let mut lost_steps =
             (output.number..).zip(output.expected.lines()).filter(|(_, line)| is_lost_step(line));
-        if !self.form.shows_excerpts() {
+        if !is_page {
             // In a transcript, such a line is a difference, which an update refuses to remove.
             return lost_steps.next().is_none();
         }

@@ -44,14 +44,18 @@ pub(crate) enum Role {
 impl Layout {
     /// Returns a layout in which every line is prose. The caller then assigns the roles of the other lines.
     pub(crate) fn of_prose(text: &str) -> Self {
-        let line = |(line, ending): (&str, _)| Line {
-            saved: line.to_owned(),
-            ending,
-            parsed: ParsedLine::new(LineKind::Blank, ""),
-            role: Role::Prose,
-            may_be_prose: false,
+        let separator = if text.contains('\n') { '\n' } else { '\r' };
+        let line = |line: &str| {
+            let ending = ["\r\n", "\n", "\r"].into_iter().find(|end| line.ends_with(end)).unwrap_or_default();
+            Line {
+                saved: line.strip_suffix(ending).unwrap_or(line).to_owned(),
+                ending,
+                parsed: ParsedLine::new(LineKind::Blank, ""),
+                role: Role::Prose,
+                may_be_prose: false,
+            }
         };
-        Self { lines: files::lines_with_endings(text).map(line).collect() }
+        Self { lines: text.split_inclusive(separator).map(line).collect() }
     }
 
     pub(crate) fn parsed_lines(&self) -> impl Iterator<Item = &ParsedLine> {

@@ -26,11 +26,12 @@ pub enum Kind {
 }
 
 impl SavedText {
-    /// Reads the decoded content of a file.
+    /// Reads the decoded content of a file. Only the file's own kind of line ending counts, so that an update does not
+    /// split a line at a stray CR.
     #[must_use]
     pub fn read(content: &str) -> Self {
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| content.contains(end)).unwrap_or("\n");
-        let text = files::with_line_feeds(content);
+        let text = content.replace(line_end, "\n");
         let (lines, end) = text.split_at(text.trim_end().len());
         // Trailing spaces of the last line are kept with its ending, and are not compared.
         let trailing_whitespace = end.to_owned();

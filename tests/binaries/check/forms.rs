@@ -153,7 +153,11 @@ fn help_is_not_compared_but_a_command_without_its_prompt_is_found_there() {
     assert_has(&recorded, "Print help");
     check(&[Kept::new(&recorded.replace("Print help", "Print\n    hints")).path()]).with_code(0);
 
-    let help = "#! cluster 1\naws-cloudhsm>help listUsers\nThe words of another release.\n";
+    let help = "#! cluster 1\naws-cloudhsm>help info\nThe words of another release.\n";
     check(&[Kept::new(help).path()]).with_code(0);
-    check(&[Kept::new(&format!("{help}deleteUser CU app_user\n")).path()]).with_code(1);
+    for step in
+        ["deleteUser CU bob", "listUsers", "aws-cloudshm>logoutHSM", "[prod] aws-cloudhsm>deleteUser CU bob"]
+    {
+        check(&[Kept::new(&format!("{help}{step}\n")).path()]).with_code(1);
+    }
 }
