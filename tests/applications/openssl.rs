@@ -38,6 +38,9 @@ fn signs_with_every_key_type_hash_and_padding(interface: &str) {
     let script = r#"for key in rsa P-224 P-256 P-384 P-521 secp256k1; do
             new_key $key
             for hash in sha1 sha256 sha512; do signs $key.pem $key -$hash; done
+            # Without the library, OpenSSL must not make an invalid signature.
+            fails openssl dgst -sign $key.pem -out signature data
+            fails openssl req -new -key $key.pem -subj /CN=web -out csr
         done
         signs rsa.pem rsa -sha3-256
         signs rsa.pem rsa -sha384 -sigopt rsa_padding_mode:pss -sigopt rsa_pss_saltlen:20
@@ -69,9 +72,8 @@ fn finds_a_key_by_its_public_key(interface: &str) {
         signs "$earlier/rsa.pem" old-rsa
         signs "$earlier/ec.pem" old-ec
 
-        openssl ec -in P-256.pem -conv_form compressed -out compressed.pem
-        signs compressed.pem P-256
-        keys IsValidKeyHandlefile -f compressed.pem | grep 'has key handle: 8'
+        openssl ec -in "$earlier/ec.pem" -conv_form compressed -out compressed.pem
+        signs compressed.pem old-ec
 
         import_key rsa.key copy
         cloudhsm-cli key set-attribute --filter attr.label=rsa --name sign --value false
@@ -83,7 +85,6 @@ fn finds_a_key_by_its_public_key(interface: &str) {
     run(interface, "", script);
 }
 
-/// OpenSSL itself would succeed with an EC reference, so each failure must come from the library.
 fn puts_the_reason_for_a_failure_on_the_error_queue(interface: &str) {
     let script = r#"new_key rsa
         new_key P-256

@@ -16,8 +16,11 @@ use protocol::key::{Curve, KeyHandle, KeyType};
 /// The beginning of a placeholder. The digit is the version of the layout.
 const MARKER: &[u8] = b"CHSMKEY1";
 
-/// The length of a [`placeholder`] in bytes.
-pub const PLACEHOLDER_LEN: usize = MARKER.len() + size_of::<u32>();
+/// The byte with which the placeholder of an EC key is made too long for its curve. See `encode_ec`.
+const OVERFLOW: u8 = 1;
+
+/// The lengths that a placeholder can have as a number, in bytes: alone, or made too long for one of the curves.
+pub const PLACEHOLDER_LENGTHS: [usize; 4] = [MARKER.len() + size_of::<u32>(), 33, 49, 73];
 
 /// The content of a fake PEM file.
 ///
@@ -105,12 +108,17 @@ pub fn placeholder(handle: KeyHandle) -> Vec<u8> {
     [MARKER, &handle.0.to_be_bytes()].concat()
 }
 
-/// Returns the handle in a [`placeholder`], or `None` for any other number. Leading zeros are ignored.
+/// Returns the handle in a [`placeholder`], or `None` for any other number. The padding before it is ignored.
 #[must_use]
 pub fn placeholder_handle(private: &[u8]) -> Option<KeyHandle> {
     let (rest, handle) = private.split_last_chunk()?;
     let padding = rest.strip_suffix(MARKER)?;
-    padding.iter().all(|byte| *byte == 0).then(|| KeyHandle(u32::from_be_bytes(*handle)))
+    padding
+        .strip_prefix(&[OVERFLOW])
+        .unwrap_or(padding)
+        .iter()
+        .all(|byte| *byte == 0)
+        .then(|| KeyHandle(u32::from_be_bytes(*handle)))
 }
 
 fn encode_rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Vec<u8>> {
@@ -132,10 +140,11 @@ fn encode_rsa(modulus: &[u8], exponent: &[u8], private: &[u8]) -> der::Result<Ve
 }
 
 fn encode_ec(curve: Curve, point: &[u8], private: &[u8]) -> Option<Vec<u8>> {
-    // SEC 1 gives the private key a fixed length for each curve, so the placeholder gets leading zeros.
-    let length = usize::try_from(curve.bits().div_ceil(8)).ok()?;
-    let mut padded = vec![0; length.checked_sub(private.len())?];
-    padded.extend_from_slice(private);
+    // Without the engine, OpenSSL would sign with the placeholder, and the signature would be invalid. It fails instead
+    // if the number has more 64-bit words than the curve's order. So the placeholder is padded to that many words, and
+    // gets one more byte.
+    let length = usize::try_from(curve.bits().div_ceil(64).checked_mul(8)?).ok()?;
+    let padded = [&[OVERFLOW], &*vec![0; length.checked_sub(private.len())?], private].concat();
     let key = EcPrivateKey {
         private_key: &padded,
         parameters: Some(EcParameters::NamedCurve(crypto::curve::oid(curve))),

@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 use std::{mem, ptr};
 
-use key_file::fake_pem::{PLACEHOLDER_LEN, placeholder_handle};
+use key_file::fake_pem::{PLACEHOLDER_LENGTHS, placeholder_handle};
 use protocol::key::KeyHandle;
 
 use super::libcrypto::{BigNum, Libcrypto};
@@ -49,7 +49,7 @@ pub(super) unsafe fn handle_in_placeholder(
 ) -> Option<KeyHandle> {
     // SAFETY: the caller's promise.
     unsafe {
-        if length(libcrypto, number) != PLACEHOLDER_LEN {
+        if !PLACEHOLDER_LENGTHS.contains(&length(libcrypto, number)) {
             return None;
         }
         placeholder_handle(&to_bytes(libcrypto, number))
