@@ -10,7 +10,7 @@ use std::{env, io};
 use super::{CLIENT_FILE, CONSOLE_FILE, ConfigureError, ReplaceError};
 use crate::ui::sanitize::shell_argument;
 use client::cluster::{Clusters, UnlistedMembers};
-use files::config::{Config, ConfigError, KeyConfig, ServerConfig};
+use files::config::ConfigError;
 use hsmd::storage::directory::{CONFIG, PKCS11_CONFIG};
 use protocol::message::PORT;
 
@@ -131,31 +131,4 @@ pub(crate) fn exec_advice(program: &str) -> Option<String> {
         "Under `hsmd exec`, pass its configuration file as the first argument: \"$CLOUDHSM_CONSOLE_CONFIG\"\n\
          Only a shell that it starts has that variable: hsmd exec -- sh -c '{program} \"$CLOUDHSM_CONSOLE_CONFIG\" …'"
     ))
-}
-
-/// Returns a warning if this program runs under `hsmd exec`, but the installed configuration is another cluster's.
-pub(crate) fn other_cluster_warning(installed: &KeyConfig) -> Option<String> {
-    let servers = match installed {
-        KeyConfig::Client(client) => client.servers(),
-        KeyConfig::Console(console) => console.servers().cloned().collect(),
-    };
-    Some(format!("{}\n{}", bypass_warning(CLIENT_FILE, &servers)?, exec_advice("key_mgmt_util")?))
-}
-
-/// Returns a warning if this program runs under `hsmd exec`, but none of `servers` is in the test cluster. `files` has
-/// the names of the configuration files that list these servers, for the message.
-pub(crate) fn bypass_warning<'s>(
-    files: &str,
-    servers: impl IntoIterator<Item = &'s ServerConfig>,
-) -> Option<String> {
-    let test_config = Config::load(Path::new(&env::var_os("CLOUDHSM_CONSOLE_CONFIG")?)).ok()?;
-    let is_in_test_cluster = |server: &ServerConfig| {
-        let host = if server.hostname == "localhost" { "127.0.0.1" } else { &server.hostname };
-        test_config.servers().any(|other| other.is_at(host, server.port))
-    };
-    if servers.into_iter().any(is_in_test_cluster) {
-        return None;
-    }
-
-    Some(format!("warning: commands go to the cluster of {files}, not to the test cluster"))
 }

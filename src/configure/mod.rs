@@ -30,8 +30,7 @@ use wire::pem_file::PemError;
 use wire::verifier::{self, IdentityError};
 
 pub(crate) use advice::{
-    advice, bypass_warning, describe_config_error, describe_missing_installation, exec_advice,
-    other_cluster_warning, update_command,
+    advice, describe_config_error, describe_missing_installation, exec_advice, update_command,
 };
 pub use component::Component;
 pub(crate) use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};

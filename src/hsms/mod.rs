@@ -10,9 +10,7 @@
 
 pub(crate) mod dev;
 mod error;
-mod expected_cluster;
 mod faults;
-mod listen_address;
 pub(crate) mod next;
 mod programs;
 mod sharing;
@@ -27,17 +25,15 @@ use tempfile::TempDir;
 use client::cluster::Dial;
 use dev::{DevCluster, DevError, TypeArguments, temporary_directory, temporary_parent};
 use files::Protection;
+use files::layout::CLONE_DIRECTORY;
 use hsm::{Choice, Hsm};
 use hsmd::engine::{Numbering, Violations};
-use hsmd::faults::{CLONE_DIRECTORY, Injector};
+use hsmd::faults::Injector;
 use hsmd::provisioning::backup::Backup;
 
 pub(crate) use error::ClustersError;
-pub(crate) use expected_cluster::ExpectedCluster;
 pub(crate) use faults::{StandingFaults, Unused};
-pub(crate) use listen_address::covers;
 pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
-pub(crate) use start::test_directory_of;
 pub use start::{ClusterPlan, Storage};
 
 /// The cluster that sessions connect to, and its optional clone.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::dev::DevCluster;
 use super::{Clusters, ClustersError, Site};
-use hsmd::faults::CLUSTER_VARIABLE;
+use files::layout::CLUSTER_VARIABLE;
 use hsmd::provisioning::client_files::configs;
 use hsmd::storage::directory::PKCS11_CONFIG;
 use protocol::device::Member;

@@ -11,8 +11,9 @@ use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_paren
 use super::{Clusters, ClustersError};
 use client::cluster::Dial;
 use files::Protection;
+use files::layout::CLUSTER_VARIABLE;
 use hsmd::engine::Violations;
-use hsmd::faults::{CLUSTER_VARIABLE, Injector};
+use hsmd::faults::Injector;
 
 /// The cluster to start.
 #[derive(Clone, Default)]
@@ -135,7 +136,7 @@ fn raise_file_limit(storage: &Storage) {
 }
 
 /// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if the configuration file lies in that directory.
-pub(crate) fn test_directory_of(config: &Path) -> Option<PathBuf> {
+fn test_directory_of(config: &Path) -> Option<PathBuf> {
     let config = config.canonicalize().ok()?;
     test_directory().filter(|directory| config.parent() == Some(directory))
 }

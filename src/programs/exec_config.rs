@@ -9,10 +9,9 @@ use std::path::{Path, PathBuf};
 
 use crate::configure::{CLIENT_FILE, CONSOLE_FILE};
 use crate::hsms::dev::temporary_sockets;
-use crate::hsms::test_directory_of;
-use files::config::{ClientConfig, Config, PLACEHOLDER, ServerConfig};
+use files::config::{ClientConfig, Config, PLACEHOLDER, ServerConfig, exec_directory};
+use files::layout::CLONE_DIRECTORY;
 use files::{limit, read_regular_text};
-use hsmd::faults::CLONE_DIRECTORY;
 
 /// The name that AWS's documentation uses for the console's configuration.
 const DOCUMENTED_CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_config.cfg";
@@ -41,9 +40,7 @@ impl ExecConfig {
 
     fn in_place_of(named: &Path, replaceable: &[&str]) -> Option<Self> {
         let path = PathBuf::from(env::var_os("CLOUDHSM_CONSOLE_CONFIG")?);
-        // A user may have set the variable for a real cluster. So it counts only if its file lies in
-        // `CLOUDHSM_CLUSTER_DIR`, as it does under `hsmd exec`.
-        let directory = test_directory_of(&path)?;
+        let directory = exec_directory()?;
         let is_replaceable = replaceable.iter().any(|file| resolved(Path::new(file)) == resolved(named));
         if !is_replaceable || !INSTALLED_FILES.iter().all(|file| is_unconfigured(Path::new(file))) {
             return None;

@@ -65,9 +65,9 @@ pub struct Runner {
 impl Runner {
     fn new(clusters: Clusters, origins: Origins) -> Self {
         Self {
+            environment: Environment { is_lasting: clusters.is_lasting(), ..Environment::default() },
             clusters,
             tool: Cell::default(),
-            environment: Environment::default(),
             origins,
             directive_options: Cell::default(),
             is_handed_over: Cell::default(),

@@ -17,7 +17,7 @@ use std::sync::{Arc, OnceLock};
 use tokio::runtime::Builder;
 
 use super::{Runner, RunnerError, SessionArguments, SessionOptions, startup_failure};
-use crate::hsms::{ExpectedCluster, Site};
+use crate::hsms::Site;
 use crate::tools::cmu::Unreachable;
 use crate::tools::outcome::Outcome;
 use crate::tools::{Session, Tool, cli, cmu, kmu};
@@ -25,6 +25,7 @@ use crate::ui::{self, Console, ScriptDirectory};
 use client::cluster::{Cluster, Dial, Server};
 use client::interrupt::Interrupt;
 use client::{Coverage, Settings};
+use files::config::Config;
 
 /// A session of one of the tools.
 pub(crate) enum ToolSession<'a> {
@@ -54,11 +55,13 @@ pub(crate) struct Environment {
     pub(crate) is_replication_off: bool,
     /// The console's configuration file, unless there are several or none.
     pub(crate) config: Option<PathBuf>,
+    /// The entries of the console's configuration files, if there are any.
+    pub(crate) entries: Option<Config>,
+    /// Whether the cluster may have real users and keys.
+    pub(crate) is_lasting: bool,
     /// The explanation for the first session that has failed at startup. `check` and `record` report it if that failure
     /// has kept a file from running.
     pub(crate) failed_start: Arc<OnceLock<Vec<String>>>,
-    /// The clusters in whose directories the configuration files lie.
-    pub(crate) expected_clusters: Vec<ExpectedCluster>,
     /// The clusters in the configuration of `cloudhsm-cli`, with their ids. Empty unless the HSMs come from that file.
     pub(crate) clusters: Vec<(Option<String>, Settings)>,
     /// The IDs of those `clusters` for which the file has the port 2223, as for AWS's client. Our client connects to
@@ -229,6 +232,8 @@ impl Sites {
                 // The session caches the servers' user lists, and must not reuse them after a directive.
                 session.recent_users.directives = Arc::clone(&self.environment.directives);
                 session.replication_notes.is_replication_off = self.environment.is_replication_off;
+                session.config.clone_from(&self.environment.entries);
+                session.is_lasting = self.environment.is_lasting;
                 ToolSession::Cmu(Box::new(session))
             }
             Tool::Kmu => {
@@ -326,9 +331,6 @@ impl<'a> ToolSession<'a> {
                 return true;
             }
         };
-        for expected in &environment.expected_clusters {
-            expected.warn_of_other_cluster(tool, cluster);
-        }
         // The explanation is about unreachable servers. `key_mgmt_util` tolerates those if it reaches any server, so it
         // has then failed for another reason, which it has printed itself.
         if !has_started && (tool == Tool::Cmu || !cluster.servers().iter().any(Server::is_connected)) {

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use client::cluster::authenticated_users;
-use hsmd::faults::CLUSTER_VARIABLE;
+use files::layout::CLUSTER_VARIABLE;
 use tokio::runtime::Builder;
 
 use super::{

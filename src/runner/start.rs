@@ -17,8 +17,9 @@ use crate::hsms::dev::TypeArguments;
 use crate::hsms::{ClusterPlan, Clusters, Storage};
 use crate::ui;
 use client::cluster::Dial;
+use files::layout::CLUSTER_VARIABLE;
 use hsmd::engine::Violations;
-use hsmd::faults::{CLUSTER_VARIABLE, FaultSpec};
+use hsmd::faults::FaultSpec;
 
 // No doc comment: clap would make it the description of the program.
 #[expect(missing_docs, reason = "see above")]

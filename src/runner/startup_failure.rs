@@ -20,6 +20,10 @@ pub(crate) fn explain(cluster: &Cluster, config: Option<&Path>) -> Vec<String> {
     let (reached, missing): (Vec<_>, Vec<_>) =
         cluster.servers().iter().partition(|server| server.is_connected());
     let mut lines = reasons(&missing);
+    // The reason of a server whose address has led to the wrong HSM includes the remedy.
+    if missing.iter().any(|server| server.is_misdirected()) {
+        return lines;
+    }
     match reached.first() {
         None => lines.extend(advice_for_total_outage(&missing, config)),
         Some(reached) => {

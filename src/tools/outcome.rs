@@ -21,7 +21,8 @@ pub enum Outcome {
     Failed,
     /// The command succeeded on only some servers.
     Partial,
-    /// The command succeeded on all reachable servers, and went on without the others, as the operator has allowed.
+    /// The command succeeded on all servers that it reached. It went on without unreachable servers, as the operator
+    /// has allowed, or without members of the cluster that are not configured.
     Without,
     /// Servers were compared, and differ.
     Different,
@@ -121,7 +122,7 @@ impl Outcome {
     /// Returns whether a command with this outcome has failed, so that later lines cannot rely on it.
     pub(crate) fn is_failure(self) -> bool {
         match self {
-            // `Without` means that the command has left out unreachable servers, but the operator has allowed that.
+            // `Without` means that the command has left out HSMs, but has not failed on any.
             Self::Done | Self::Without | Self::Quit => false,
             Self::Unreached | Self::Failed | Self::Partial | Self::Different => true,
         }

@@ -172,7 +172,7 @@ fn user_command(name: &str, words: &Words<'_>, command: &Command, state: &mut St
     if name == "deleteUser" {
         state.assume_exists(&user, None);
         state.users.forget(&state.place(), &user);
-        return vec![line("user delete")];
+        return vec![line("user delete").and(words.has("-abandonKeys").then_some("--abandon-keys"))];
     }
 
     let usage = if name == "loginHSM" { PasswordUse::Login } else { PasswordUse::Set };
@@ -264,7 +264,10 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
         Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
     let line = line.with("--source-cluster-id", &state.setting_variable(Origin::Cluster(source)));
-    vec![line.with("--destination-cluster-id", &state.setting_variable(Origin::Cluster(destination)))]
+    vec![
+        line.with("--destination-cluster-id", &state.setting_variable(Origin::Cluster(destination)))
+            .and(["--replace"]),
+    ]
 }
 
 /// Returns the name of the quorum service with this number.

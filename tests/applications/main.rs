@@ -14,6 +14,7 @@ mod long_running;
 mod openssl;
 mod programs;
 mod pytest;
+mod safety;
 mod scenarios;
 mod servers;
 mod session_work;

@@ -94,6 +94,7 @@ fn a_checkout_uses_its_own_certificate_and_a_copied_file_the_original() {
         fails grep activated banner
         hsmd run checkout & hsmd run first & hsmd wait checkout; hsmd wait first
         cloudhsm_mgmt_util checkout/cloudhsm_mgmt_util.cfg -c 'loginHSM CO admin password1'
+        hsmd stop checkout; hsmd run moved & hsmd wait moved
         cloudhsm-cli --config moved/cloudhsm-pkcs11.cfg user list
         cp first/cloudhsm_mgmt_util.cfg moved/customerCA.crt .
         cloudhsm_mgmt_util cloudhsm_mgmt_util.cfg -c 'loginHSM PRECO admin password'"

@@ -5,7 +5,7 @@ use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, V
 use protocol::key::{GenerateKey, KeyHandle, KeySpec, ShareKey, Sharing, Template};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
 use protocol::user::{UserId, UserType};
-use protocol::wrap::{UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
+use protocol::wrap::{UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Operation, Refusal, SecretBytes};
 
@@ -134,7 +134,7 @@ impl Simulation {
         value: Value,
     ) -> Result<WrappedBytes, Refusal> {
         let data = SecretBytes::new(value.to_bytes().into());
-        self.send(caller, WrapHost { wrapping, mechanism, data })
+        self.send(caller, WrapForImport(WrapHost { wrapping, mechanism, data }))
     }
 
     /// Decrypts a wrapped value, and returns what the caller learns.

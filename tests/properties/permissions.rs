@@ -41,8 +41,13 @@ use protocol::session::{GetTicket, JoinLogin, Logout, Ticket};
 use protocol::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
-use protocol::user::{ChangePassword, CreateUser, DeleteUser, EndSessions, ListUsers, UserId, UserType};
-use protocol::wrap::{UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
+use protocol::user::{
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListKeysNeeding, ListUsers, UserId,
+    UserType,
+};
+use protocol::wrap::{
+    UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes,
+};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Refusal, Request, Secret, SecretBytes};
 
@@ -143,6 +148,8 @@ fn user_rows(caller: Caller) -> Vec<Row> {
         (Request::JoinLogin(JoinLogin { user_type: own_type, name: "caller".to_owned(), ticket }), ANYBODY),
         (Request::CreateUser(create), &[CO]),
         (Request::EndSessions(EndSessions { user_type, name: name.clone() }), &[CO]),
+        (Request::ListKeysNeeding(ListKeysNeeding { name: name.clone() }), &[CO]),
+        (Request::ForceDeleteUser(ForceDeleteUser(DeleteUser { user_type, name: name.clone() })), &[CO]),
         (Request::DeleteUser(DeleteUser { user_type, name }), &[CO]),
         (change_password(user_type, "victim"), &[CO]),
         (change_password(own_type, "caller"), LOGGED_IN),
@@ -229,8 +236,10 @@ fn wrapping_rows() -> Vec<Row> {
     let public_by_template = CreatePublicByTemplate { key, template };
     let signed = SignMechanism { scheme: SignScheme::RsaPkcs, hash: Hash::Sha256 };
     let verify = Verify { handle, mechanism: signed, hash: vec![0; 32], signature: vec![1] };
+    let wrap_host = WrapHost { wrapping, mechanism: mechanism.clone(), data };
     vec![
-        (Request::WrapHost(WrapHost { wrapping, mechanism: mechanism.clone(), data }), &[CU]),
+        (Request::WrapForImport(WrapForImport(wrap_host.clone())), &[CU]),
+        (Request::WrapHost(wrap_host), &[CU]),
         (Request::WrapKey(WrapKey { handle, wrapping, mechanism }), &[CU]),
         (Request::UnwrapKey(unwrap), &[CU]),
         (Request::UnwrapByTemplate(by_template), &[CU]),

@@ -6,14 +6,14 @@
 
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
-use hsm::{CopiedKey, SessionId};
+use hsm::{CopiedKey, SessionId, Verdict};
 use protocol::attribute::{Attribute, SetAttribute, SetBy, Value};
 use protocol::key::{DeleteKey, ShareKey, Sharing};
 use protocol::key_templates::SetKeyTemplates;
 use protocol::masked::OnConflict;
 use protocol::message::OperationId;
 use protocol::user::{DeleteUser, UserId, UserType};
-use protocol::{Operation, Request};
+use protocol::{Operation, Refusal, Request};
 use wire::frame::encode;
 
 use crate::key_users::{ALICE, OFFICER};
@@ -35,11 +35,13 @@ pub(crate) struct Replay {
     clock_leads: [u64; 3],
     /// The number of steps so far. It serves as the time, and as the ID of the step's operation.
     steps: u32,
+    /// Whether a member has refused a command because too few users would have remained for the key's quorum.
+    pub(crate) has_spared_a_quorum: bool,
 }
 
 impl Replay {
     pub(crate) fn new() -> Self {
-        Self { members: [0, 1, 2].map(new_member), clock_leads: [0; 3], steps: 0 }
+        Self { members: [0, 1, 2].map(new_member), clock_leads: [0; 3], steps: 0, has_spared_a_quorum: false }
     }
 
     /// Runs a step, and returns its text. A pull gets its outcome appended, as in `1 pull 0 => ignored`.
@@ -105,6 +107,7 @@ impl Replay {
         let world = &mut self.members[member].world;
         let before = world.hsm.clone();
         let decision = world.execute_with_id(&request, caller, id);
+        self.has_spared_a_quorum |= matches!(decision.verdict, Verdict::Refused(Refusal::KeyQuorumNeedsUser));
         world.apply(before.timestamps(&request, &decision, now));
     }
 

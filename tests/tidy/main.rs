@@ -23,7 +23,7 @@ use paths::{begins_with, paths};
 /// Paths that only one module of the given directories may use, so that every command reports errors the same way.
 const PLACES: [(&str, &[&str], &str); 2] = [
     ("rustyline", &["src"], "src/ui/terminal"),
-    ("files::write", &["src/tools/cmu", "src/tools/sdk3"], "src/tools/sdk3/output_file.rs"),
+    ("key_file::write", &["src/tools/cmu", "src/tools/sdk3"], "src/tools/sdk3/output_file.rs"),
 ];
 
 #[test]
@@ -34,6 +34,14 @@ fn the_line_editor_and_files_are_used_in_one_place() {
         let users: Vec<_> =
             dirs.iter().copied().flat_map(sources).filter(uses).map(|(path, _)| path).collect();
         assert!(!users.is_empty() && users.iter().all(|path| path.starts_with(place)), "{what}: {users:?}");
+    }
+}
+
+/// `key_file::write` keeps a command's output from replacing a private key.
+#[test]
+fn no_tool_writes_a_file_past_the_protection_of_private_keys() {
+    for (path, text) in sources("src/tools") {
+        assert!(!paths(&path, &text).iter().any(|used| begins_with(used, "files::write")), "{path:?}");
     }
 }
 

@@ -27,6 +27,13 @@ pub enum Error {
         /// The members that have not made it, or may not have.
         missed: Missed,
     },
+    /// Some HSMs have accepted a login, but these others have refused it. Nobody is logged in.
+    #[error(
+        "only some HSMs accept this password: {}. To repair that, an admin sets the password again with `user \
+         change-password`, or creates a missing user with `user create`",
+        .0.describe_login_refusals()
+    )]
+    PartialLogin(Missed),
     /// Too few HSMs have a token key for it to be used.
     #[error("the key must be available on at least 2 HSMs before being used")]
     Unavailable,
@@ -61,16 +68,54 @@ impl Error {
     pub fn is_gone(&self) -> bool {
         matches!(self, Self::Refused(Refusal::InvalidHandle | Refusal::KeyAccessDenied))
     }
+
+    /// Returns the refusal of an HSM, also if it has refused a login that other HSMs have accepted.
+    #[must_use]
+    pub fn refusal(&self) -> Option<Refusal> {
+        match self {
+            Self::Refused(refusal) => Some(*refusal),
+            Self::PartialLogin(refused) => refused.first_refusal(),
+            _ => None,
+        }
+    }
 }
 
 impl Missed {
+    /// Confirms that a search for token keys, which has missed these HSMs and has found nothing, shows that there is no
+    /// such key. A token key is on at least two HSMs, so one HSM that is down cannot hide it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the search has missed two or more HSMs.
+    pub fn confirm_absence(self) -> Result<(), Error> {
+        match self.0.len() {
+            0 => {}
+            1 => tracing::warn!("a search found no key, but not every HSM took part: {self}"),
+            _ => return Err(Error::Unreachable(self)),
+        }
+        Ok(())
+    }
+
     /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, returns
     /// `otherwise(self)`.
     pub(crate) fn refusal_or(self, otherwise: fn(Self) -> Error) -> Error {
+        self.first_refusal().map_or_else(|| otherwise(self), Error::Refused)
+    }
+
+    fn first_refusal(&self) -> Option<Refusal> {
         let refusal = |(_, error): &(_, ServerError)| {
             if let ServerError::Refused(refusal) = error { Some(*refusal) } else { None }
         };
-        self.0.iter().find_map(refusal).map_or_else(|| otherwise(self), Error::Refused)
+        self.0.iter().find_map(refusal)
+    }
+
+    fn describe_login_refusals(&self) -> String {
+        let describe = |(server, error): &(String, ServerError)| match error {
+            ServerError::Refused(Refusal::NoSuchUser) => format!("{server} lacks the user"),
+            ServerError::Refused(Refusal::UserLockedOut) => format!("{server} has locked the user out"),
+            _ => format!("{server} has another password"),
+        };
+        self.0.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 }
 

@@ -13,7 +13,7 @@ use crypto::key_wrap::{unwrap_pkcs5, wrap_pkcs5};
 use crypto::sealing::Recipient;
 use protocol::SecretBytes;
 use protocol::key::KeyHandle;
-use protocol::wrap::{UnwrapHost, WrapHost, WrapKey, WrappedBytes};
+use protocol::wrap::{UnwrapHost, WrapForImport, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 
 /// The mechanism that wraps values in transit.
@@ -134,7 +134,7 @@ pub async fn wrap_value(
             Ok(Wrapped { holders, bytes: WrappedBytes { bytes, iv: Vec::new() } })
         }
         PlaintextSide::Hsm => {
-            let wrap = WrapHost { wrapping, mechanism: MECHANISM, data: value };
+            let wrap = WrapForImport(WrapHost { wrapping, mechanism: MECHANISM, data: value });
             let (number, bytes) = send_to_first(cluster, &holders, wrap).await?;
             // `false` sorts first, so this moves the HSM that wrapped the value to the front.
             holders.sort_by_key(|other| *other != number);

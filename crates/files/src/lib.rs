@@ -9,7 +9,9 @@ mod access_log;
 pub mod config;
 mod decoder;
 mod descriptor;
+mod file_id;
 mod json;
+pub mod layout;
 pub mod limit;
 mod lines;
 mod old_copy;
@@ -39,6 +41,7 @@ use rustix::process::geteuid;
 pub use access_log::{AccessLog, Accesses};
 pub use decoder::{Decoder, decode_line, decode_lossily, valid_line};
 pub use descriptor::accept_only_inherited_descriptors;
+pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};
 pub use old_copy::{keep_copy, keep_copy_before_write};
@@ -47,7 +50,7 @@ pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use quoting::{shell_argument, single_quoted};
 pub use replace::{StagedFile, replace, replace_report};
-pub use scratch::{Protection, with_scratch};
+pub use scratch::{Protection, content_at_risk, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
@@ -112,6 +115,9 @@ pub enum AccessError {
     /// The path is a terminal, which would echo a password. The argument `-hpswd` prompts for one without echo.
     #[error("a terminal; use -hpswd to type a password")]
     Terminal,
+    /// The file has a private key, which the write would destroy.
+    #[error("it holds another private key; name another file, or remove this one first")]
+    PrivateKey,
 }
 
 /// The reason why a file may not be overwritten. The caller adds the path.

@@ -201,6 +201,15 @@ fn is_writable_file(path: &Path) -> bool {
     }
 }
 
+/// Returns the content that a write to `path` would destroy. Returns `None` if this thread's policy keeps the file, or
+/// if there is no regular file that could be a key.
+#[must_use]
+pub fn content_at_risk(path: &Path) -> Option<Zeroizing<Vec<u8>>> {
+    let is_at_risk =
+        matches!(Protection::current().rule, Rule::None) && !is_descriptor_path(path) && path.is_file();
+    is_at_risk.then(|| read_regular(path, limit::CONFIG).ok().map(Zeroizing::new))?
+}
+
 /// Returns whether the file at `path` must be copied before `new` replaces it, because it may hold a key. That is
 /// assumed if the file is a private key in PEM, or if the new content is a secret.
 pub(crate) fn must_keep_old_file(path: &Path, new: &StagedFile, readers: Readers) -> bool {

@@ -6,12 +6,12 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use crate::layout::SETTINGS;
+
 /// The first bytes of a backup of any release.
 const BACKUP_SIGNATURE: &[u8] = b"CHSMBAK";
 /// The first bytes of a redb database, such as `hsm.redb`.
 const DATABASE_SIGNATURE: &[u8] = b"redb\x1a\x0a\xa9\x0d\x0a";
-/// The file that marks a directory as an HSM's.
-const HSM_SETTINGS: &str = "hsmd.json";
 const HSM_KEYS: [&str; 3] = ["master.key", "family.key", "cluster.key"];
 
 /// Returns whether a path leads to an HSM's database, one of an HSM's own keys, a backup, or the key `X.key` of a
@@ -43,7 +43,7 @@ pub fn check_not_store(path: &Path) -> io::Result<()> {
 
 fn is_key_path(path: &Path) -> bool {
     let is_hsm_key =
-        HSM_KEYS.iter().any(|name| path.ends_with(name)) && path.with_file_name(HSM_SETTINGS).exists();
+        HSM_KEYS.iter().any(|name| path.ends_with(name)) && path.with_file_name(SETTINGS).exists();
     let is_backup_key = path.extension().is_some_and(|extension| extension == "key")
         && begins_with(&path.with_extension(""), BACKUP_SIGNATURE);
     is_hsm_key || is_backup_key

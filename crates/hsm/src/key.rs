@@ -113,6 +113,18 @@ impl Key {
         (2..=self.shared_with.len().saturating_add(1).min(MAX_SHARED)).contains(&m.into())
     }
 
+    /// Returns whether the key has enough users for one of its two M values, but would have too few without these
+    /// users. A key that is below an M value already loses nothing more by that value.
+    pub(super) fn needs_any_of(&self, users: &[UserId]) -> bool {
+        let falls_below = |m: u8| {
+            // The owner is always one of the key's users.
+            let needed = usize::from(m).saturating_sub(1);
+            let remaining = || self.shared_with.iter().filter(|user| !users.contains(user)).count();
+            needed > 0 && self.shared_with.len() >= needed && remaining() < needed
+        };
+        falls_below(self.m_value) || self.properties.use_quorum.is_some_and(falls_below)
+    }
+
     pub(super) fn description(&self) -> KeyDescription {
         KeyDescription {
             owner: self.owner,
@@ -247,6 +259,9 @@ impl Decide for ShareKey {
             return Err(Refusal::InvalidInput.into());
         }
         context.hsm.check_shareable_with(&self.users, key.owner)?;
+        if self.sharing == Sharing::Unshare && key.needs_any_of(&self.users) {
+            return Err(Refusal::KeyQuorumNeedsUser.into());
+        }
         let handle = self.handle;
         let users = self.users.clone();
         let sharing = self.sharing;

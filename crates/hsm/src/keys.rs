@@ -109,6 +109,12 @@ impl Keys {
         self.session.get(&handle).map(|(_, key)| key).filter(|key| key.attributes.token)
     }
 
+    /// Returns the keys whose quorum [needs](Key::needs_any_of) this user.
+    pub(super) fn needing(&self, user: UserId) -> impl Iterator<Item = (KeyHandle, &Key)> {
+        let needing = self.token.iter().filter(move |(_, key)| key.needs_any_of(&[user]));
+        needing.map(|(handle, key)| (*handle, key.as_ref()))
+    }
+
     pub(super) fn owns_any(&self, user: UserId) -> bool {
         self.token.values().any(|key| key.owner == user)
             || self.session.values().any(|(_, key)| key.owner == user)

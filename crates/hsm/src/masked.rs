@@ -164,6 +164,7 @@ impl Decide for InsertUser {
             OnConflict::Compare | OnConflict::Commit => {
                 Ok(Accepted::read(InsertOutcome::Differs(id, differences)))
             }
+            OnConflict::Refuse => Err(Refusal::CopyDiffers.into()),
             OnConflict::Replace if context.hsm.has_session(id, None) => Err(Refusal::UserIsLoggedIn.into()),
             OnConflict::Replace => {
                 let events = vec![
@@ -346,6 +347,7 @@ fn compare(
         _ if differences.is_empty() => InsertOutcome::Equal(handle),
         OnConflict::Compare | OnConflict::Commit => InsertOutcome::Differs(handle, differences),
         OnConflict::Replace => InsertOutcome::Replaced(handle),
+        OnConflict::Refuse => return Err(Refusal::CopyDiffers),
     })
 }
 

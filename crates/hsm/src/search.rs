@@ -58,7 +58,12 @@ impl Context<'_> {
 }
 
 impl Hsm {
-    pub(super) fn key_ref(&self, handle: KeyHandle) -> Result<KeyRef, Refusal> {
+    /// Returns a handle with the identity of the key that it refers to.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no key has the handle.
+    pub fn key_ref(&self, handle: KeyHandle) -> Result<KeyRef, Refusal> {
         self.keys.get(handle).map(|key| self.reference(handle, key))
     }
 

@@ -15,8 +15,8 @@ use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, Ru
 use protocol::second_factor::Purpose;
 use protocol::user::MAX_USERS;
 use protocol::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, LOCKOUT, ListUsers, MAX_NAME, PASSWORD_LENGTHS,
-    UserId, UserRow, UserType, is_name,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, LOCKOUT, ListKeysNeeding,
+    ListUsers, MAX_NAME, NeedingKey, PASSWORD_LENGTHS, UserId, UserRow, UserType, is_name,
 };
 use protocol::{Operation, Refusal, Secret};
 
@@ -161,30 +161,60 @@ fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User)
 
 impl Decide for DeleteUser {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
-        check_manageable(self.user_type)?;
-        let (id, user) =
-            context.hsm.find_user(self.user_type, &self.name).map_err(|_| not_found_error(self, context))?;
-
-        if context.hsm.has_session(id, None) {
-            return Err(Refusal::UserIsLoggedIn.into());
+        let id = deletable_user(self, context)?;
+        if context.hsm.keys.needing(id).next().is_some() {
+            return Err(Refusal::KeyQuorumNeedsUser.into());
         }
-        if context.hsm.keys.owns_any(id) {
-            return Err(Refusal::UserOwnsKeys.into());
-        }
-        // Enough COs must remain to reach every quorum.
-        context.hsm.check_dispensable(user)?;
-
         Ok(Accepted::with_event(Event::UserDeleted(id)))
     }
 }
 
-/// Returns the refusal for deleting a user who does not exist. If the HSM recently committed the same request, the
+impl Decide for ForceDeleteUser {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        Ok(Accepted::with_event(Event::UserDeleted(deletable_user(&self.0, context)?)))
+    }
+}
+
+/// Returns the ID of the user to delete, after the checks that even a forced deletion must pass.
+fn deletable_user(delete: &DeleteUser, context: &Context<'_>) -> Result<UserId, Refusal> {
+    check_manageable(delete.user_type)?;
+    let (id, user) = context
+        .hsm
+        .find_user(delete.user_type, &delete.name)
+        .map_err(|_| not_found_error(delete, context))?;
+    if context.hsm.has_session(id, None) {
+        return Err(Refusal::UserIsLoggedIn);
+    }
+    if context.hsm.keys.owns_any(id) {
+        return Err(Refusal::UserOwnsKeys);
+    }
+    // Enough COs must remain to reach every quorum.
+    context.hsm.check_dispensable(user)?;
+    Ok(id)
+}
+
+/// Returns the refusal for deleting a user who does not exist. If the HSM recently committed the same deletion, the
 /// caller may be repeating it after a lost response, so the refusal says that the deletion succeeded.
 fn not_found_error(delete: &DeleteUser, context: &Context<'_>) -> Refusal {
-    if context.hsm.committed.last(&delete.clone().into_request()).is_some() {
+    let forms = [delete.clone().into_request(), ForceDeleteUser(delete.clone()).into_request()];
+    if forms.iter().any(|request| context.hsm.committed.last(request).is_some()) {
         Refusal::DeletedAlready
     } else {
         Refusal::NoSuchUser
+    }
+}
+
+impl Decide for ListKeysNeeding {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<NeedingKey>> {
+        let (id, _) = context.hsm.find_user(UserType::Cu, &self.name)?;
+        let name_of =
+            |owner| context.hsm.users.get(&owner).map(|user| user.name.folded()).unwrap_or_default();
+        let keys = context
+            .hsm
+            .keys
+            .needing(id)
+            .map(|(handle, key)| NeedingKey { handle, owner: name_of(key.owner) });
+        Ok(Accepted::read(keys.collect()))
     }
 }
 

@@ -20,7 +20,8 @@ use protocol::Refusal;
 use protocol::attribute::{Attribute, Attributes, SetBy, Value};
 use protocol::key::{KeyClass, KeyHandle, KeyType, Template};
 use protocol::wrap::{
-    MAX_HOST_DATA, SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes,
+    MAX_HOST_DATA, SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey,
+    WrappedBytes,
 };
 use protocol::wrapping::WrapMechanism;
 
@@ -161,19 +162,36 @@ fn unwrap_computation(operation: &UnwrapKey, wrapping: &Key) -> Computation {
 // therefore need a key that may encrypt or decrypt.
 impl Decide for WrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
-        if !(1..MAX_HOST_DATA).contains(&self.data.expose().len()) {
-            return Err(Refusal::InvalidInput.into());
+        if context.hsm.keys.protects_keys(context.wrapping_key(
+            self.wrapping,
+            Direction::Wrap,
+            &self.mechanism,
+        )?) {
+            return Err(Refusal::TrustedKeyDecrypts.into());
         }
-        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
-        if !wrapping.attributes.encrypt {
-            return Err(Refusal::KeyUnfit.into());
-        }
-        let wrapping = wrapping.material.clone();
-        let mechanism = self.mechanism.clone();
-        let data = self.data.clone();
-        let computation = Computation::WrapHost { wrapping, mechanism, data };
-        Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
+        wrap_host(self, context)
     }
+}
+
+impl Decide for WrapForImport {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
+        wrap_host(&self.0, context)
+    }
+}
+
+fn wrap_host(wrap: &WrapHost, context: &Context<'_>) -> RuleResult<WrappedBytes> {
+    if !(1..MAX_HOST_DATA).contains(&wrap.data.expose().len()) {
+        return Err(Refusal::InvalidInput.into());
+    }
+    let wrapping = context.wrapping_key(wrap.wrapping, Direction::Wrap, &wrap.mechanism)?;
+    if !wrapping.attributes.encrypt {
+        return Err(Refusal::KeyUnfit.into());
+    }
+    let wrapping = wrapping.material.clone();
+    let mechanism = wrap.mechanism.clone();
+    let data = wrap.data.clone();
+    let computation = Computation::WrapHost { wrapping, mechanism, data };
+    Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
 }
 
 impl Decide for UnwrapHost {

@@ -134,7 +134,7 @@ fn client_kind(error: &client::Error) -> JceErrorKind {
         | client::Error::Unaskable(PrepareError::TooLong) => JceErrorKind::DataLength,
         Input(InputError::Padding) => JceErrorKind::BadCiphertext,
         Input(_) => JceErrorKind::InvalidRequest,
-        _ => JceErrorKind::Internal,
+        other => other.refusal().map_or(JceErrorKind::Internal, refusal_kind),
     }
 }
 

@@ -175,8 +175,7 @@ impl KeyTable {
 
     /// Returns the user's token keys and this login's session keys that match.
     ///
-    /// If nothing is found, but a usable key that matches could be on an HSM that does not respond, the search fails.
-    /// So an empty result means that no usable key matches.
+    /// If nothing is found, the search fails unless it can [confirm the absence](client::Missed::confirm_absence).
     pub(crate) fn find(
         &self,
         client: &Client,
@@ -190,11 +189,8 @@ impl KeyTable {
 
         let search = SearchKeys::Held(criteria.for_token_keys());
         let (token_keys, missed) = client.run(async |connection| connection.search(&search).await)?;
-        // `missed` lists the HSMs on which the search has failed. A usable token key is on at least `copies` HSMs, so
-        // the search can have overlooked one only if it has missed that many. `outage` is the error to return if
-        // nothing is found.
-        let mut outage =
-            (missed.0.len() >= client.settings().copies).then_some(client::Error::Unreachable(missed));
+        // This is the error to return if nothing is found.
+        let mut outage = None;
 
         let session_keys =
             self.session_keys(criteria).into_iter().map(|entry| (entry.key, Lifetime::Session));
@@ -218,10 +214,11 @@ impl KeyTable {
             }
         }
 
-        match outage {
-            Some(error) if found.is_empty() => Err(error.into()),
-            _ => Ok(found.into_values().collect()),
+        if found.is_empty() {
+            outage.map_or(Ok(()), Err)?;
+            missed.confirm_absence()?;
         }
+        Ok(found.into_values().collect())
     }
 
     fn session_keys(&self, criteria: &SearchCriteria) -> Vec<LoadedKey> {

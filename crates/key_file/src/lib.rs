@@ -9,6 +9,7 @@
 pub mod encoding;
 pub mod fake_pem;
 pub mod key_reference;
+mod overwrite;
 mod pem_text;
 mod unsupported;
 
@@ -28,6 +29,7 @@ use fake_pem::Reference;
 use files::{AccessError, DamagedPem, first_pem_block, read};
 use protocol::key::{KeyHandle, KeyType};
 
+pub use overwrite::{check_replaceable, write};
 pub use pem_text::encode;
 pub use unsupported::UnsupportedKeyError;
 
@@ -128,8 +130,15 @@ fn key_or_handle((key, reference): (PrivateKey, Option<Reference>)) -> PrivateKe
 
 /// Converts a file's key to PKCS #8. If the file is a fake PEM file, also returns its reference.
 fn parse_pkcs8(path: &str, text: &[u8]) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
-    let block = first_pem_block(Path::new(path), text, |label| label.ends_with("PRIVATE KEY"))?
-        .ok_or(KeyFileError::NotPrivate)?;
+    parse_block(first_pem_block(Path::new(path), text, is_private_label)?.ok_or(KeyFileError::NotPrivate)?)
+}
+
+fn is_private_label(label: &str) -> bool {
+    label.ends_with("PRIVATE KEY")
+}
+
+/// Does the work of [`parse_pkcs8`] for one PEM block.
+fn parse_block(block: pem::Pem) -> Result<(PrivateKey, Option<Reference>), KeyFileError> {
     // OpenSSL's older formats mark an encrypted key with the header `Proc-Type`.
     if block.tag() == "ENCRYPTED PRIVATE KEY" || block.headers().get("Proc-Type").is_some() {
         return Err(KeyFileError::Encrypted);

@@ -31,6 +31,9 @@ macro_rules! errors {
             /// An HSM has refused the request.
             #[error("{}; {}", .0.text().trim_end_matches('.'), remedy(*.0))]
             Refused(Refusal),
+            /// Only some HSMs have accepted a login. The fields are the first refusal, and the whole message.
+            #[error("{1}")]
+            PartialLogin(Refusal, String),
             /// An HSM that is needed does not respond, or no connection to it can be opened.
             #[error("{0}{advice}", advice = outage_advice(.0))]
             NoHsm(String),
@@ -54,7 +57,7 @@ macro_rules! errors {
                 match self {
                     $(Self::$name => code!($code),)*
                     Self::NotConfigured(_) => code!(CKR_GENERAL_ERROR),
-                    Self::Refused(refusal) => {
+                    Self::Refused(refusal) | Self::PartialLogin(refusal, _) => {
                         let (named_code, _) = explain(*refusal);
                         named_code
                     }
@@ -266,7 +269,10 @@ impl From<client::Error> for Error {
             client::Error::Input(error) => error.into(),
             client::Error::BadResponse => Self::BadReply,
             client::Error::Random => Self::Cryptography,
-            other => Self::NoHsm(other.to_string()),
+            other => match other.refusal() {
+                Some(refusal) => Self::PartialLogin(refusal, other.to_string()),
+                None => Self::NoHsm(other.to_string()),
+            },
         }
     }
 }

@@ -127,9 +127,9 @@ impl Slot {
     /// Returns the matching token keys, except other users' public keys, and the matching session keys of this process.
     pub(crate) fn find_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
-        let token_keys = match criteria.for_token_keys() {
-            Some(find) => self.client.find_keys(&SearchKeys::Held(find.clone()))?,
-            None => Vec::new(),
+        let (token_keys, missed) = match criteria.for_token_keys().cloned().map(SearchKeys::Held) {
+            Some(search) => self.client.run(async |cluster| cluster.search(&search).await)?,
+            None => Default::default(),
         };
         for key in token_keys {
             let handle = self.objects().add(key, None);
@@ -145,6 +145,10 @@ impl Slot {
             }
         }
         found.extend(self.find_session_keys(criteria)?);
+        // An application takes an empty result to mean that it has to create the key.
+        if found.is_empty() {
+            missed.confirm_absence()?;
+        }
         Ok(found)
     }
 

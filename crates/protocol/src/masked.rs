@@ -119,6 +119,8 @@ pub enum OnConflict {
     /// the key was deleted before that request arrives, the other policies would bring the key back. With this policy,
     /// the request fails with [`Refusal::KeySuperseded`].
     Commit,
+    /// Fails with [`Refusal::CopyDiffers`]. Unlike the report of `Compare`, that stops a change in its dry run.
+    Refuse,
 }
 
 /// The result of inserting a copy. `I` is the key's handle or the user's ID.

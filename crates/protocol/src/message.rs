@@ -9,6 +9,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Effect;
+use super::device::Member;
 use super::key::KeyHandle;
 use super::quorum::Service;
 use super::search::KeyRef;
@@ -39,7 +40,8 @@ pub struct Hello {
 /// The HSM's first frame.
 ///
 /// Every version has this layout, so that a client can name the version of an HSM that it cannot use. If the versions
-/// are equal, the frame goes on with `Some` of the HSM's [`ClusterType`](super::ClusterType) and its [`ClusterId`].
+/// are equal, the frame goes on with `Some` of the HSM's origin: its cluster's type and [`ClusterId`], and its
+/// directory.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
     /// The HSM's [`VERSION`]. If the client has another, the HSM closes the connection.
@@ -124,6 +126,16 @@ impl Resource {
     }
 }
 
+impl Request {
+    /// Returns whether this is a change of users or of the cluster's settings. HSMs replicate only keys, so such a
+    /// change takes effect on just the members that the client sends it to.
+    #[must_use]
+    pub fn needs_every_member(&self) -> bool {
+        Resource::of(self) == Some(Resource::Administration)
+            || (self.effect() == Effect::Change && self.subject().is_some())
+    }
+}
+
 /// The two rounds of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Round {
@@ -144,8 +156,14 @@ pub type Response = Result<Option<Reply>, Refusal>;
 
 /// What an HSM reports besides a [`Response`]. The HSM appends the notice to the response in the same
 /// frame, unless the notice is the default.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     /// Whether the cluster's list of HSMs has changed since this connection last requested that list.
     pub members_changed: bool,
+    /// After the dry run of a change of a key, the key that the handle refers to on this HSM. The client can then make
+    /// sure that all HSMs would change the same key.
+    pub key: Option<KeyRef>,
+    /// After the commit of a change that [HSMs do not replicate](Request::needs_every_member), the cluster's members at
+    /// that moment. The client can then tell which members it has missed.
+    pub members: Option<Vec<Member>>,
 }

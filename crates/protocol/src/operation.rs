@@ -63,9 +63,12 @@ use super::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 use super::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, ListUsers, UserId, UserRow, UserType,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListKeysNeeding, ListUsers,
+    NeedingKey, UserId, UserRow, UserType,
 };
-use super::wrap::{SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey, WrappedBytes};
+use super::wrap::{
+    SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes,
+};
 
 /// A request that a client can send to an HSM: one row of the table.
 pub trait Operation: RequestMetadata + Serialize + DeserializeOwned + Send {
@@ -334,4 +337,7 @@ operations! {
     ImportKey         -> ImportedKey,         CryptoUser,    Session, 0x1b,   -;
     EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
     DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
+    ForceDeleteUser   -> (),                  Officer,       Change,  0xa1,   UserManagement;
+    ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
+    WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
 }

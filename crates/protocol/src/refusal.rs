@@ -239,6 +239,13 @@ refusals! {
     /// The commit arrived after its reservation had expired. No other client has taken the resource since, so
     /// the commit may be sent again.
     ReservationExpired = 0x10057, "HSM Error: The change arrived too late, try again";
+    /// The handle of a change refers to different keys on the HSMs that were to make it. No single HSM can see that, so
+    /// the client gives this refusal.
+    HandleAmbiguous = 0x10058, "HSM Error: This handle means different keys on different HSMs";
+    /// Without this user, a key would have fewer users than must approve its use or its changes.
+    KeyQuorumNeedsUser = 0x10059, "HSM Error: Too few users would remain for the quorum of a key";
+    /// The HSM has the copied user or key in another version, and the request does not allow replacing that version.
+    CopyDiffers = 0x1005a, "HSM Error: The HSM has a different version of this user or key";
 }
 
 impl Refusal {

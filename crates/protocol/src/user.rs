@@ -81,7 +81,8 @@ impl RequestMetadata for CreateUser {
     }
 }
 
-/// Deletes a CO or CU that has no session open.
+/// Deletes a CO or CU that has no session open, owns no key, and is not [needed](ListKeysNeeding) by the quorum of a
+/// key.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DeleteUser {
     /// The user's type: CO or CU.
@@ -94,6 +95,35 @@ impl RequestMetadata for DeleteUser {
     fn subject(&self) -> Option<(UserType, &str)> {
         Some((self.user_type, &self.name))
     }
+}
+
+/// Like [`DeleteUser`], but also deletes a user whom the quorum of a key needs. Nobody can approve the use or the
+/// change of such a key afterwards.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ForceDeleteUser(pub DeleteUser);
+
+impl RequestMetadata for ForceDeleteUser {
+    fn subject(&self) -> Option<(UserType, &str)> {
+        self.0.subject()
+    }
+}
+
+/// Lists the keys that have enough users for one of their M values, but would have too few without this CU.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ListKeysNeeding {
+    /// The CU's name, which is case-insensitive.
+    pub name: String,
+}
+
+impl RequestMetadata for ListKeysNeeding {}
+
+/// A key in the reply to [`ListKeysNeeding`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct NeedingKey {
+    /// The key's handle.
+    pub handle: super::key_handle::KeyHandle,
+    /// The name of the key's owner, in lower case.
+    pub owner: String,
 }
 
 /// Logs a user out of every session except the caller's.

@@ -86,7 +86,8 @@ impl RequestMetadata for UnwrapByTemplate {
 /// Encrypts the caller's data with a wrapping mechanism.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct WrapHost {
-    /// The key, with `OBJ_ATTR_ENCRYPT`.
+    /// The key, with `OBJ_ATTR_ENCRYPT`. It must not be a key that protects other keys, because [`UnwrapHost`] would
+    /// never decrypt the result.
     pub wrapping: KeyHandle,
     /// The mechanism, which must match the wrapping key's type.
     pub mechanism: WrapMechanism,
@@ -97,6 +98,16 @@ pub struct WrapHost {
 impl RequestMetadata for WrapHost {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.wrapping)
+    }
+}
+
+/// Like [`WrapHost`], for the value of a key that the caller goes on to unwrap. So any key may encrypt it.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct WrapForImport(pub WrapHost);
+
+impl RequestMetadata for WrapForImport {
+    fn key(&self) -> Option<KeyHandle> {
+        self.0.key()
     }
 }
 

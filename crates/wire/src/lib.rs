@@ -8,6 +8,7 @@
 
 pub mod anchor;
 pub mod certificate;
+pub mod cluster_name;
 pub mod frame;
 pub mod identity;
 pub mod keepalive;

@@ -13,6 +13,7 @@ use futures_util::FutureExt;
 use rustls::pki_types::{IpAddr, Ipv4Addr, ServerName};
 use rustls::{AlertDescription, ClientConfig, ClientConnection};
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 use tokio_rustls::TlsConnector;
@@ -24,7 +25,7 @@ use super::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError, frames};
 use super::no_sigpipe::NoSigpipeStream;
 use super::verifier::{self, IdentityError};
 use super::{Limits, TimeoutError, Timer, keepalive, within};
-use files::os_error_text;
+use files::{FileId, os_error_text};
 use protocol::ClusterType;
 use protocol::message::{ClusterId, Hello, MEMBER, Notice, Response, VERSION, Welcome};
 
@@ -46,10 +47,20 @@ pub struct Link {
     frames: Box<Frames<TlsStream<NoSigpipeStream>>>,
     timer: Timer,
     hsm_id: String,
-    cluster_type: ClusterType,
-    cluster_id: ClusterId,
+    origin: Origin,
     /// The notice that came with the last response.
     notice: Notice,
+}
+
+/// What an HSM says about itself after its [`Welcome`], in the same frame.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Origin {
+    /// The type of the HSM's cluster.
+    pub cluster_type: ClusterType,
+    /// The ID of the HSM's cluster.
+    pub cluster_id: ClusterId,
+    /// The directory from which the HSM runs. Only this tells an HSM from a copy of its directory.
+    pub directory: FileId,
 }
 
 /// A link that this side has closed, and whose other end the HSM may not have closed yet.
@@ -178,11 +189,10 @@ impl Link {
             "TLS handshake"
         );
         let mut frames = Box::new(frames(tls, MAX_HELLO));
-        let (hsm_id, cluster_type, cluster_id) =
-            within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
+        let (hsm_id, origin) = within("hello", limits.hello, exchange_hello(&mut frames, version)).await??;
         frames.set_limit(MAX_RESPONSE);
         let timer = Timer::new(limits);
-        Ok(Self { frames, timer, hsm_id, cluster_type, cluster_id, notice: Notice::default() })
+        Ok(Self { frames, timer, hsm_id, origin, notice: Notice::default() })
     }
 
     /// Returns the ID that the HSM announced, such as `hsm-udw0tkfg1ab`.
@@ -194,19 +204,31 @@ impl Link {
     /// Returns the cluster type that the HSM announced.
     #[must_use]
     pub fn cluster_type(&self) -> ClusterType {
-        self.cluster_type
+        self.origin.cluster_type
     }
 
     /// Returns the ID of the HSM's cluster.
     #[must_use]
     pub fn cluster_id(&self) -> ClusterId {
-        self.cluster_id
+        self.origin.cluster_id
     }
 
-    /// Returns the notice of the HSM's last response, which says whether the cluster's list of HSMs has changed.
+    /// Returns the directory from which the HSM runs, on the HSM's host.
     #[must_use]
-    pub fn notice(&self) -> Notice {
-        self.notice
+    pub fn directory(&self) -> FileId {
+        self.origin.directory
+    }
+
+    /// Returns the address to which this link is connected, or `None` if the connection is lost.
+    pub fn peer(&mut self) -> Option<SocketAddr> {
+        let (NoSigpipeStream(tcp), _) = self.frames.get_mut().get_ref();
+        tcp.peer_addr().ok()
+    }
+
+    /// Returns the notice of the HSM's last response.
+    #[must_use]
+    pub fn notice(&self) -> &Notice {
+        &self.notice
     }
 
     /// Returns whether the HSM has neither closed the connection nor sent unsolicited data.
@@ -336,17 +358,17 @@ async fn resolve(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
     }
 }
 
-/// Announces `version` and reads the HSM's welcome. Returns the HSM's ID, its cluster's type, and its cluster's ID.
+/// Announces `version` and reads the HSM's welcome. Returns the HSM's ID and its origin.
 ///
 /// If the caller is itself an HSM, `version` has the [`MEMBER`] bit set.
 async fn exchange_hello(
     frames: &mut Frames<TlsStream<NoSigpipeStream>>,
     version: u16,
-) -> Result<(String, ClusterType, ClusterId), OpenError> {
+) -> Result<(String, Origin), OpenError> {
     let sent = frames.send(frame::encode(&Hello { version })?).await;
     // Read even if the write has failed. The write's error shows only that the connection is broken, but the server
     // may have sent a TLS alert with the reason.
-    let (welcome, cluster): (Welcome, Option<_>) = match (frames.next().await, sent) {
+    let (welcome, origin): (Welcome, Option<_>) = match (frames.next().await, sent) {
         (Some(Ok(frame)), _) => frame::decode_with_trailer(&frame)?,
         (Some(Err(error)), _) => return Err(tls_error(&error)),
         (None, Err(error)) => return Err(tls_error(&error)),
@@ -358,8 +380,7 @@ async fn exchange_hello(
     if welcome.hsm_id.is_empty() || !welcome.hsm_id.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(OpenError::NotAnHsm(MessageError));
     }
-    let (cluster_type, cluster_id) = cluster.ok_or(MessageError)?;
-    Ok((welcome.hsm_id, cluster_type, cluster_id))
+    Ok((welcome.hsm_id, origin.ok_or(MessageError)?))
 }
 
 /// Sends one encoded call, and reads its response and the notice in the response's trailer.

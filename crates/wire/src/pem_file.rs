@@ -41,6 +41,17 @@ pub fn load_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError>
     chain(path, &files::read_regular(path, limit::CONFIG).map_err(unreadable(path))?)
 }
 
+/// Loads the first certificate in a file, in DER.
+///
+/// # Errors
+///
+/// Fails if the file has no certificate, or if the first cannot be parsed.
+pub fn load_first(path: &Path) -> Result<Vec<u8>, PemError> {
+    let der = load_chain(path)?.first().map(|certificate| certificate.to_vec()).unwrap_or_default();
+    super::certificate::parse(&der).map_err(|error| PemError::Unusable(path.to_owned(), error))?;
+    Ok(der)
+}
+
 /// Loads the only certificate in a file.
 ///
 /// # Errors

@@ -16,7 +16,8 @@ mod throwaway;
 
 pub(crate) use cluster_type::{ClusterModeError, TypeArguments};
 pub(crate) use error::DevError;
-pub(crate) use sharing::{injectors_in, is_stopped};
+pub(crate) use sharing::injectors_in;
+use sharing::is_stopped;
 pub(crate) use throwaway::{temporary_directory, temporary_parent, temporary_sockets};
 
 use std::fs::{self, File};

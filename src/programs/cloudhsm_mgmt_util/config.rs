@@ -8,8 +8,7 @@ use tokio::runtime::Builder;
 use wire::Limits;
 
 use super::PROGRAM;
-use crate::configure::{advice, bypass_warning};
-use crate::hsms::ExpectedCluster;
+use crate::configure::advice;
 use crate::programs::error::ProgramError;
 use crate::programs::exec_config::ExecConfig;
 use crate::runner::Runner;
@@ -23,7 +22,6 @@ pub(super) struct ConfigFiles {
     merged: Config,
     /// What is needed to connect to each server of `merged`.
     dials: Vec<Dial>,
-    expected_clusters: Vec<ExpectedCluster>,
 }
 
 impl ConfigFiles {
@@ -70,13 +68,7 @@ impl ConfigFiles {
             merged = runtime.block_on(with_all_members(&merged, limits));
         }
         let dials = merged.servers().map(Dial::new).collect::<Result<_, _>>()?;
-
-        let expected_clusters = files.iter().filter_map(|(path, _)| ExpectedCluster::of(path)).collect();
-        let loaded = Self { files, merged, dials, expected_clusters };
-        if let Some(warning) = bypass_warning(&loaded.names(), loaded.merged.servers()) {
-            ui::warn(PROGRAM, &[format!("{warning}, whose file is \"$CLOUDHSM_CONSOLE_CONFIG\"")]);
-        }
-        Ok(loaded)
+        Ok(Self { files, merged, dials })
     }
 
     /// Returns the path of the file, unless there are several.
@@ -94,7 +86,7 @@ impl ConfigFiles {
         };
         runner.environment.config = self.only_path().map(Path::to_owned);
         runner.environment.sets_e2e = self.merged.sets_e2e();
-        runner.environment.expected_clusters.clone_from(&self.expected_clusters);
+        runner.environment.entries = Some(self.merged.clone());
         runner
     }
 

@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::client_files::{BundleError, ReplacedFile, Replacement, write_bundle};
 use hsmd::provisioning::clone::clone_cluster;
 use hsmd::provisioning::direct_clone::{self, CloneError, NewClone};
@@ -13,6 +14,7 @@ use hsmd::provisioning::pki::CaChoice;
 use hsmd::provisioning::placement;
 use hsmd::provisioning::roster::{self, NewMember, RosterError};
 use hsmd::storage::settings::HashCost;
+use protocol::message::PORT;
 
 use super::error::HsmdError;
 use super::output::report;
@@ -24,6 +26,9 @@ use super::taken_address::{has_taken_address, retry_when_free, wait_for_addresse
 use super::{backup, ignore_signals, print, warn_of};
 use crate::hsms::dev::{TypeArguments, temporary_sockets};
 use crate::programs::only_for_this_run;
+
+/// The base address of a new cluster.
+const DEFAULT_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 0);
 
 #[derive(Subcommand)]
 pub(super) enum Command {
@@ -38,17 +43,17 @@ For a cluster that begins with the users and keys of a setup file, run these com
         /// Number of HSMs
         #[arg(long, default_value_t = 3)]
         nodes: u32,
-        /// Base address; the HSMs get the addresses that follow it
-        #[arg(long, default_value_t = Ipv4Addr::new(127, 0, 1, 0))]
-        net: Ipv4Addr,
+        /// Base address; the HSMs get the addresses that follow it [default: 127.0.1.0, or for a backup a free net]
+        #[arg(long)]
+        net: Option<Ipv4Addr>,
         /// Put all HSMs on this host, on consecutive ports; they listen on all interfaces unless it is the loopback
         #[arg(long, conflicts_with = "net", value_parser = parse_host)]
         host: Option<String>,
         #[command(flatten)]
         kind: TypeArguments,
-        /// Port of the HSMs; with --host, the first port
-        #[arg(long, default_value_t = 2225)]
-        port: u16,
+        /// Port of the HSMs; with --host, the first port [default: 2225]
+        #[arg(long)]
+        port: Option<u16>,
         /// Create a CSR for your own CA to sign, instead of a new CA; see `hsmd cluster initialize`
         #[arg(long, hide_short_help = true)]
         csr: bool,
@@ -58,7 +63,8 @@ For a cluster that begins with the users and keys of a setup file, run these com
         /// Encryption key file of the backup [default: the backup's path plus .key]
         #[arg(long, requires = "from_backup", hide_short_help = true)]
         key_file: Option<PathBuf>,
-        /// First node ID of the clone; IDs must be unique in a clone family [default: after the source cluster's]
+        /// First node ID of the clone; IDs must be unique in a clone family [default: the first free ones after the
+        /// source cluster's]
         #[arg(long, requires = "from_backup", hide_short_help = true)]
         first_node: Option<u32>,
     },
@@ -142,25 +148,23 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     ignore_signals()?;
     match command {
         Command::Init { dir, nodes, net, host, kind, port, csr, from_backup, key_file, first_node } => {
-            let vouching = if csr { CaChoice::SignsCsr } else { CaChoice::MadeHere };
-            let password_hash = HashCost::default();
-            let new = NewCluster { nodes, net, port, names: Names::Random, password_hash, vouching };
             let mut options = init::Options::default();
             options.cluster_type = kind.chosen()?;
-            options.host = host;
-
+            options.host.clone_from(&host);
             if let Some(file) = from_backup {
-                let mut backup = backup::read_to_restore(&file, key_file.as_deref())?;
-                clone_cluster(&dir.path, &new, &mut backup, first_node, &options)?;
-                wait_for_addresses_of(&dir.path);
-                warn_of(placement::collision_warning(&dir.path, &new, &backup, first_node, &options));
-                // The program at a taken address may be the source, which the usual next steps would then reach.
-                if has_taken_address(&dir.path) {
-                    return print(&format!("Created {}\n", dir.path.display()));
-                }
-                return next::print_start_steps("Created", &dir.path, Users::OfBackup);
+                let backup = backup::read_to_restore(&file, key_file.as_deref())?;
+                let new = NewClone { nodes: Some(nodes), first_node, net, host, port };
+                return init_from_backup(&dir.path, backup, &new, &options);
             }
 
+            let new = NewCluster {
+                nodes,
+                net: net.unwrap_or(DEFAULT_NET),
+                port: port.unwrap_or(PORT),
+                names: Names::Random,
+                password_hash: HashCost::default(),
+                vouching: if csr { CaChoice::SignsCsr } else { CaChoice::MadeHere },
+            };
             let csr = init::cluster(&dir.path, &new, &options)?;
             wait_for_addresses_of(&dir.path);
             warn_of(placement::address_warning(&dir.path, &new, &options));
@@ -199,6 +203,35 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
     }
 }
 
+fn init_from_backup(
+    dir: &Path,
+    mut backup: Backup,
+    new: &NewClone,
+    options: &init::Options,
+) -> Result<(), HsmdError> {
+    let (cluster, first_node) = direct_clone::place_backup(&backup, dir, new)?;
+    clone_cluster(dir, &cluster, &mut backup, Some(first_node), options)?;
+    wait_for_addresses_of(dir);
+    warn_of(placement::collision_warning(dir, &cluster, &backup, first_node, options));
+
+    if !new.has_addresses() {
+        let place = match &new.host {
+            Some(host) => format!("--host {host} --port {}", cluster.port),
+            None if cluster.port == PORT => format!("--net {}", cluster.net),
+            None => format!("--net {} --port {}", cluster.net, cluster.port),
+        };
+        report(&format!(
+            "hsmd: chose {place}, so that the clone can run beside its source; `hsmd restore` gives a lost cluster its old \
+             addresses"
+        ));
+    }
+    // The next steps would fail until the program at a taken address has stopped.
+    if has_taken_address(dir) {
+        return print(&format!("Created {}\n", dir.display()));
+    }
+    next::print_start_steps("Created", dir, Users::OfBackup)
+}
+
 fn remove_member(dir: &Path, name: &str) -> Result<(), HsmdError> {
     match roster::remove(dir, name) {
         // The library's error also explains the rescue of a store that is gone.
@@ -210,13 +243,7 @@ fn remove_member(dir: &Path, name: &str) -> Result<(), HsmdError> {
 fn clone(
     CloneArguments { source, dir, nodes, first_node, net, host, port }: CloneArguments,
 ) -> Result<(), HsmdError> {
-    let mut new = NewClone::default();
-    new.nodes = nodes;
-    new.first_node = first_node;
-    new.net = net;
-    new.host = host;
-    new.port = port;
-
+    let new = NewClone { nodes, first_node, net, host, port };
     let members = retry_when_free(
         || direct_clone::create(&source, &dir.path, &new),
         |error| if let CloneError::AddressInUse(address) = error { Some(*address) } else { None },

@@ -4,7 +4,8 @@ use std::env;
 use std::path::PathBuf;
 
 use clap::error::ErrorKind;
-use hsmd::faults::{self, CLUSTER_VARIABLE, FaultSpec};
+use files::layout::CLUSTER_VARIABLE;
+use hsmd::faults::{self, FaultSpec};
 
 pub(super) use crate::runner::FAULTS;
 

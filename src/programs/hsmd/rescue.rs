@@ -14,7 +14,7 @@ use tempfile::NamedTempFile;
 
 use super::running::is_locked;
 use super::taken_address::is_free;
-use crate::hsms::covers;
+use client::cluster::covers;
 
 /// Returns `false` only if each HSM of a directory is known to be stopped or to have its store in place, and no other
 /// program listens at the HSMs' addresses or at `other_addresses`.

@@ -24,8 +24,7 @@ use super::exec_config::ExecConfig;
 use super::generate::{Artifact, ManualSection, generate};
 use super::options::{DevArguments, build_from_env, means_standard_input, with_bare_dev};
 use super::{config_argument, usage};
-use crate::configure::{advice, other_cluster_warning};
-use crate::hsms::ExpectedCluster;
+use crate::configure::advice;
 use crate::runner::session_setup::NOT_STARTED;
 use crate::runner::sessions::Program;
 use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession};
@@ -365,7 +364,6 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
         KeyConfig::Console(config) => Some((path.clone(), config)),
     };
     let mut runner = Runner::configured(&path, dials);
-    runner.environment.expected_clusters.extend(ExpectedCluster::of(&path));
     runner.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
     Ok(Target { runner, minimum_nodes, console_config })
 }
@@ -382,9 +380,6 @@ fn load_config(named: Option<&Path>) -> Result<(PathBuf, KeyConfig), KeyToolErro
         KeyConfig::load(path).map_err(|cause| KeyToolError::Config { path: path.to_owned(), cause })?;
     tracing::debug!(?path, "configuration");
     ui::warn(PROGRAM, config.warnings());
-    if named.is_none() {
-        ui::warn(PROGRAM, other_cluster_warning(&config).as_slice());
-    }
     Ok((path.to_owned(), config))
 }
 

@@ -3,6 +3,7 @@
 mod activation;
 mod daemon_control;
 mod key_copy;
+mod key_quorum;
 mod key_text;
 mod lockout;
 pub(crate) mod misplaced;
@@ -21,6 +22,7 @@ pub(crate) use key_copy::{
     KeyUsers, KeyVersion, explain_remaining_differences, key_attribute_changes, key_user_changes,
     remaining_differences,
 };
+pub(crate) use key_quorum::format_needing_keys;
 pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
 pub(crate) use reason::without_kind;

@@ -5,6 +5,7 @@ use std::path::Path;
 use super::daemon_control::{UNIT_DIRECTORY, is_unit_set_up, start_command};
 use client::Error;
 use client::cluster::{Dial, Owner};
+use files::config::Home;
 use hsmd::provisioning::member_list::list_members;
 use protocol::message::{CLIENT_PORT, PORT};
 
@@ -23,6 +24,12 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         }
     }
 
+    if let Some(Home::TestCluster(_)) = dial.home {
+        return Some(
+            "Under `hsmd exec`, `configure --cluster \"$CLOUDHSM_CLUSTER_DIR\"` installs the test cluster"
+                .to_owned(),
+        );
+    }
     let Owner::File(certificate) = &dial.owner else { return None };
     // A cluster's directory holds both the HSMs and the CA certificate that its configuration files name. So the
     // certificate's directory is the best guess. `components` removes the slash at its end.

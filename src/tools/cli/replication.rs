@@ -1,14 +1,21 @@
-//! What the warnings of `user replicate` and `key replicate` share.
+//! What `user replicate` and `key replicate` share.
 //!
-//! Both commands replace a user or key that the destination already has, without a prompt. If the source's version is
-//! out of date, the copy undoes a revocation: it brings back an old password, for example. So both commands read the
-//! destination before the copy, and afterwards say what has changed.
+//! If the source's version of a user or key is out of date, replacing the destination's undoes a revocation: it brings
+//! back an old password, for example. So both commands replace a version in another cluster only with `--replace`. They
+//! read the destination before the copy, and afterwards say what has changed.
 
 use std::collections::BTreeMap;
 
 use super::session::Session;
 use protocol::compare::{PrintUsers, UserDetails, UserFingerprint};
+use protocol::masked::OnConflict;
 use protocol::user::UserType;
+
+/// Returns what the destination's HSMs do with a version that differs from the copy. A copy within one cluster is a
+/// repair, whose very purpose is to replace such versions.
+pub(super) fn conflict_policy(source: &str, destination: &str, may_replace: bool) -> OnConflict {
+    if may_replace || source == destination { OnConflict::Replace } else { OnConflict::Refuse }
+}
 
 /// The users of each HSM of a cluster, by the HSM's number, with the fingerprints of their credentials. A
 /// fingerprint is a keyed hash, by which credentials can be compared without being revealed.
@@ -16,10 +23,10 @@ use protocol::user::UserType;
 pub(super) struct UsersByHsm(BTreeMap<usize, Vec<UserFingerprint>>);
 
 impl UsersByHsm {
-    /// Reads the users of the selected cluster. The result only serves warnings, so it is empty if the console shows
-    /// none. It is also empty if a crypto user is logged in, because HSMs show that role no fingerprints.
+    /// Reads the users of the selected cluster. The result is empty if a crypto user is logged in, because HSMs show
+    /// that role no fingerprints.
     pub(super) fn read(session: &mut Session<'_>) -> Self {
-        if !session.wants_diagnostics() || session.is_crypto_user() {
+        if session.is_crypto_user() {
             return Self::default();
         }
         let replies = session.wait(async |cluster| cluster.read_uncounted(PrintUsers).await);

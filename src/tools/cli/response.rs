@@ -66,6 +66,7 @@ impl From<Error> for CliError {
             Error::Partial { done, missed } => {
                 Self::partial(done, &missed, "Repeat the command when all HSMs can be reached")
             }
+            partial @ Error::PartialLogin(_) => Self(format!("The login has failed, as {partial}")),
             other => Self(other.to_string()),
         }
     }
@@ -91,6 +92,10 @@ impl From<Refusal> for CliError {
                 "The user is logged in, here or in another program; log out there first"
             }
             Refusal::UserOwnsKeys => "The user owns keys; delete them first",
+            Refusal::CopyDiffers => {
+                "The destination has a different version, which may lack a revoked share or a retired password; if the \
+                 source's is right, pass --replace"
+            }
             Refusal::MxnAuthFailed => "Quorum approval is required for this operation",
             Refusal::MValueInvalid => "Invalid quorum value provided.",
             Refusal::MValueOrder => {

@@ -207,11 +207,6 @@ impl<'a> Session<'a> {
         self.account().is_some_and(|account| account.user_type == UserType::Cu)
     }
 
-    /// Returns whether to send requests that only serve a warning.
-    pub(super) fn wants_diagnostics(&self) -> bool {
-        self.console.has_diagnostics() && !self.interrupt.is_raised()
-    }
-
     /// Runs `work` on the selected cluster, and blocks until it ends. Meanwhile the console can show which HSMs have
     /// not responded yet.
     pub(crate) fn wait<T>(&mut self, work: impl AsyncFnOnce(&mut Connection) -> T) -> T {

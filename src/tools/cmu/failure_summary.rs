@@ -8,11 +8,13 @@ use crate::tools::outcome::Outcome;
 pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, tally: &Tally) -> Vec<String> {
     match stop {
         Stop::Declined | Stop::Quit => Vec::new(),
+        Stop::MissedMembers => tally.missed_members().to_vec(),
         Stop::Interrupted => vec![format!("{command} failed: interrupted")],
         Stop::NotExpected => vec![format!("{command} failed: {NOT_CONFIRMED}")],
         Stop::Failed(error) => vec![format!("{command} failed: {}", without_kind(&error.to_string()))],
         Stop::Servers | Stop::Unchanged | Stop::Different => {
             let mut lines = server_failure_lines(command, outcome, tally);
+            lines.extend_from_slice(tally.missed_members());
             if tally.has_differences() {
                 lines.insert(0, format!("{command} found differences"));
             }

@@ -107,10 +107,10 @@ pub struct Session<'a> {
     pub(super) remark: Option<String>,
     /// The command in progress, if any.
     pub(super) running: Option<RunningCommand>,
-    /// The cluster's HSMs that the operator knows of: the configured HSMs, and the unconfigured ones that a warning
-    /// named at startup. If a command such as `createUser` finds any other HSM in the cluster, it warns that this HSM
-    /// has missed the change.
-    pub(super) known_members: Option<Config>,
+    /// The entries of the configuration files, including the disabled ones. `None` if the servers come from elsewhere.
+    pub(crate) config: Option<Config>,
+    /// Whether the cluster may have real users and keys.
+    pub(crate) is_lasting: bool,
     /// The servers' user lists, which consecutive `syncKey` commands reuse.
     pub(crate) recent_users: RecentUsers,
     /// What the operator has been told about each cluster's replication.
@@ -164,7 +164,8 @@ impl<'a> Session<'a> {
             tokens: Vec::new(),
             remark: None,
             running: None,
-            known_members: None,
+            config: None,
+            is_lasting: false,
             recent_users: RecentUsers::default(),
             replication_notes: ReplicationNotes::default(),
             refused_logins: RefusedLogins::default(),

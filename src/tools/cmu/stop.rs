@@ -28,6 +28,8 @@ pub enum Stop {
     /// The command has not found all servers equal. Either some differ, which the tally records, or `syncHSM` could not
     /// compare one of its destinations.
     Different,
+    /// The command succeeded on every server, but has missed members of the cluster, which the tally records.
+    MissedMembers,
     /// The session is over.
     Quit,
 }
@@ -98,6 +100,7 @@ impl Stop {
             | Self::Servers
             | Self::Unchanged
             | Self::Different
+            | Self::MissedMembers
             | Self::Quit => self,
         }
     }
@@ -110,6 +113,7 @@ impl Stop {
                 Outcome::Failed
             }
             Self::Different => Outcome::Different,
+            Self::MissedMembers => Outcome::Without,
             Self::Quit => Outcome::Quit,
         }
     }

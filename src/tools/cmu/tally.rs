@@ -29,6 +29,8 @@ pub struct Tally {
     has_differences: bool,
     /// The servers that the command addresses, if it chooses them regardless of the console's mode.
     addressed: Option<Vec<usize>>,
+    /// One line for each member of the cluster that is not a server, and so has missed the command's change.
+    missed_members: Vec<String>,
     retention: Retention,
     unreachable: Unreachable,
 }
@@ -102,6 +104,7 @@ impl Tally {
         self.is_repetition = false;
         self.has_differences = false;
         self.addressed = None;
+        self.missed_members.clear();
     }
 
     /// Records that the compared servers differ. That is a failure of its own, whether or not a server has failed too.
@@ -116,6 +119,14 @@ impl Tally {
     /// Records that the command addresses these servers regardless of the console's mode, as `info` does.
     pub(super) fn note_addressed(&mut self, numbers: &[usize]) {
         self.addressed = Some(numbers.to_vec());
+    }
+
+    pub(super) fn note_missed_member(&mut self, line: String) {
+        self.missed_members.push(line);
+    }
+
+    pub(super) fn missed_members(&self) -> &[String] {
+        &self.missed_members
     }
 
     /// Records that an identical command has made the change earlier.

@@ -64,6 +64,9 @@ pub enum Need {
     Required,
     /// The argument may be omitted.
     Optional,
+    /// The argument may be omitted, and only the command's description mentions it. It overrides a safeguard, so syntax
+    /// lines and inline hints do not suggest it.
+    Override,
 }
 
 /// The flag that prompts for the password.
@@ -99,6 +102,12 @@ impl Argument {
     #[must_use]
     pub const fn optional(self) -> Self {
         Self { need: Need::Optional, ..self }
+    }
+
+    /// Makes the argument an [override](Need::Override).
+    #[must_use]
+    pub const fn overriding(self) -> Self {
+        Self { need: Need::Override, ..self }
     }
 
     /// Sets the explanation for the help page.
@@ -137,7 +146,7 @@ impl Argument {
         };
         match self.need {
             Need::Required => syntax,
-            Need::Optional => format!("[{syntax}]"),
+            Need::Optional | Need::Override => format!("[{syntax}]"),
         }
     }
 

@@ -29,7 +29,8 @@ impl<A: ?Sized> Table<A> {
                 return None;
             }
             Next::Arguments(arguments) => {
-                arguments.into_iter().map(Argument::syntax).collect::<Vec<_>>().join(" ")
+                let suggested = arguments.into_iter().filter(|argument| argument.need != Need::Override);
+                suggested.map(Argument::syntax).collect::<Vec<_>>().join(" ")
             }
         };
         let space = if has_space { "" } else { " " };

@@ -109,7 +109,8 @@ impl<A: ?Sized> Command<A> {
     /// Returns the command's syntax line.
     #[must_use]
     pub fn syntax(&self) -> String {
-        let arguments = self.arguments.iter().map(Argument::syntax);
+        let arguments =
+            self.arguments.iter().filter(|argument| argument.need != Need::Override).map(Argument::syntax);
         [self.name.to_owned()].into_iter().chain(arguments).collect::<Vec<_>>().join(" ")
     }
 

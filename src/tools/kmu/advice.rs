@@ -23,6 +23,14 @@ const KEY_PROTECTS_KEYS: &str = "\
 The key of -w, its pair or a copy is or was trusted, or a trusted RSA key has unwrapped it by plain OAEP.
 That is permanent. Use a separate key for data, and transfer it with RSA-AES (-m 7) in place of plain OAEP (-m 8).";
 
+const NEVER_DECRYPTS: &str = "\
+The key of -w protects other keys, so the HSMs would never decrypt the result. Encrypt data with another key.
+To import a key under this one, use imSymKey or importPrivateKey.";
+
+const AMBIGUOUS_HANDLE: &str = "\
+Nothing was changed. compareHSM in cloudhsm_mgmt_util shows which HSMs have which key. To choose one key, use a
+configuration that enables only its HSMs, or cloudhsm-cli with a filter that tells the keys apart.";
+
 const UNFIT_FOR_WRAPPING: &str = "\
 The key of -w must suit the mechanism, which by default takes an AES key, and have the attributes that the help names.
 The key of -k must have a length that the mechanism takes.
@@ -71,7 +79,13 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
         }
         // A quorum has not approved the operation, but the HSM does not say for which of the keys.
         Refusal::MxnAuthFailed => keys.iter().find_map(|key| approval_advice(session, command, *key, &nodes)),
+        Refusal::TrustedKeyDecrypts
+            if command.name == "aesWrapUnwrap" && value(Kind::Number) == Some("1") =>
+        {
+            Some(NEVER_DECRYPTS.to_owned())
+        }
         Refusal::TrustedKeyDecrypts => Some(KEY_PROTECTS_KEYS.to_owned()),
+        Refusal::HandleAmbiguous => Some(AMBIGUOUS_HANDLE.to_owned()),
         Refusal::KeyUnfit => unfit_key_advice(command, &keys).map(str::to_owned),
         Refusal::StoreFailure => Some(store_failure_hint()),
         _ => None,

@@ -22,7 +22,8 @@ use client::transport::{
     ExportError, MECHANISM as TRANSPORT_MECHANISM, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
     export_key, unwrap_value, wrap_value,
 };
-use files::{Readers, is_same, metadata_to_replace, read, write};
+use files::{Readers, is_same, metadata_to_replace, read};
+use key_file::write;
 use protocol::attribute::{Attributes, ReadAttributes};
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::{UnwrapKey, WrappedBytes};
@@ -237,6 +238,12 @@ pub(super) fn check_writable(path: &str) -> Result<(), Stop> {
 /// data that must not be discarded.
 pub(super) fn check_savable(path: &str) -> Result<(), Stop> {
     metadata_to_replace(path).map(|_| ()).map_err(|reason| write_error(path, &reason))
+}
+
+/// Checks that `path` has no private key. A command whose result is never a private key calls this before it consumes
+/// an approval, or writes another file.
+pub(super) fn check_no_private_key(path: &str) -> Result<(), Stop> {
+    key_file::check_replaceable(path, &[]).map_err(|reason| write_error(path, &reason))
 }
 
 /// Checks that writing to `path`, the value of `option`, would not overwrite `other`, which is a file that the same

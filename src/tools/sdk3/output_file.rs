@@ -1,7 +1,8 @@
 //! A file that receives a command's output instead of the console.
 
 use crate::tools::grammar::{Argument, ParsedArgs, UsageError};
-use files::{AccessError, Readers, write};
+use files::{AccessError, Readers};
+use key_file::write;
 
 /// The path of an output file. As in AWS's tools, an existing file is overwritten without a prompt.
 pub(crate) struct OutputFile {

@@ -71,7 +71,8 @@ chmod 755 .
 expect 0 'renamed to same-old.key$' "export_keys 7 $(sed -n 's/.*Key Handle: //p' ../third)"
 cmp same-old.key ../first.key
 
-# On any other cluster, a file is replaced as with AWS's tools.
+# On any other cluster, another private key is neither replaced nor copied.
 cp "$rsa" key.pem
 touch -d yesterday key.pem
-expect 0 '!renamed' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
+expect 1 'holds another private key' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
+cmp "$rsa" key.pem

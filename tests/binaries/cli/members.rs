@@ -43,6 +43,7 @@ fn one_address_leads_to_all_members_and_one_hsm_counts_once() {
 fn a_clone_at_the_address_of_a_member_is_not_taken_for_it() {
     let (fixture, others) = Fixture::with_separate_hsms(2);
     drop(others);
+    fixture.cluster.move_configs_out();
     configure_hosts(&fixture, &[fixture.cluster.address(0)]);
     let backup = fixture.cluster.path("backup");
     let address = format!("{}:{}", fixture.cluster.address(1), fixture.cluster.port);

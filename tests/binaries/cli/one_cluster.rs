@@ -36,6 +36,7 @@ fn a_list_with_two_clusters_is_refused_by_every_client_but_the_management_consol
     for other in [clone_of, sister_of] {
         let (fixture, mut members) = Fixture::with_separate_hsms(2);
         let cluster = &fixture.cluster;
+        cluster.move_configs_out();
         let other = other(cluster);
         members.pop();
         let _other = run_at(&other, &cluster.address(1), cluster.port);
@@ -60,6 +61,7 @@ fn another_cluster_that_takes_the_address_of_a_member_later_gets_no_request() {
     for other in [clone_of, sister_of] {
         let (fixture, mut members) = Fixture::with_separate_hsms(2);
         let cluster = &fixture.cluster;
+        cluster.move_configs_out();
         let other = other(cluster);
         let mut session = fixture.session();
         session.log_in(ADMIN);

@@ -21,6 +21,7 @@ const ONE: &str = "compareHSM: 1 user or key differs";
 const TABLE: &[(&str, Row)] = &[
     ("CreateUser", Case("co 'server 0' 'createUser CU eve password1'", ONE)),
     ("DeleteUser", Case("co 'server 0' 'deleteUser CU bob'", ONE)),
+    ("ForceDeleteUser", CoveredBy("DeleteUser")),
     ("ChangePassword", Case("co 'server 0' 'changePswd CU bob password2'", ONE)),
     ("RegisterQuorumKey", Case("register admin 'server 0'", ONE)),
     (

@@ -60,9 +60,9 @@ fn the_temporary_key_of_an_rsa_aes_wrap_decrypts_on_no_hsm() {
         output.split_once("Key Handle: ").unwrap().1.split_whitespace().next().unwrap().to_owned()
     };
     let decrypts = |key: &str| {
-        execute(format!("aesWrapUnwrap -m 1 -f {} -w {key} -out {}", file("data"), file("encrypted")));
-        let decrypt = format!("aesWrapUnwrap -m 0 -f {} -w {key} -out {}", file("encrypted"), file("plain"));
-        singlecmd(&cluster, &decrypt).code == Some(0)
+        // The HSM checks the key before the data, which is invalid.
+        let decrypt = format!("aesWrapUnwrap -m 0 -f {} -w {key} -out {}", file("temporary"), file("plain"));
+        !singlecmd(&cluster, &decrypt).with_code(1).stdout.contains("does not decrypt data")
     };
     let servers = cluster.servers();
     cluster.write_servers(&servers[..1]);

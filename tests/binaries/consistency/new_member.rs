@@ -1,8 +1,10 @@
-//! A change never passes over a member that has joined since the session started without saying so.
+//! A change of users that misses a member of a lasting cluster is never reported as a success.
 
 use std::fs;
 
+use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers};
+use testutils::commit_relay::CommitRelay;
 use testutils::process::{Process, cli, console, hsmd, run, utf8};
 
 fn with_officers() -> (Cluster, Process) {
@@ -13,12 +15,17 @@ fn with_officers() -> (Cluster, Process) {
     (cluster, daemon)
 }
 
+#[track_caller]
+fn assert_has(text: &str, part: &str) {
+    assert!(text.contains(part), "{part:?} is not in {text}");
+}
+
 fn add_member(cluster: &Cluster) {
     run(&mut hsmd(&["cluster", "add-member", "--dir", utf8(&cluster.path(""))]), "").with_code(0);
 }
 
 #[test]
-fn the_console_warns_of_a_new_member_and_keeps_its_exit_code() {
+fn the_console_names_a_member_that_has_joined_after_the_login() {
     let (cluster, _daemon) = with_officers();
     let before = fs::read(cluster.config()).unwrap();
     let mut session = cluster.logged_in();
@@ -26,13 +33,13 @@ fn the_console_warns_of_a_new_member_and_keeps_its_exit_code() {
     add_member(&cluster);
     let _member = cluster.run_hsm(2);
     assert_eq!(session.command("deleteUser CO carol").matches("deleteUser success").count(), 2);
-    let warning = format!(
-        "deleteUser was not done on {}:{}, a new member of the cluster of server 0; start the console with --all-members, \
-         and repeat the command on that server\n",
+    let report = format!(
+        "deleteUser was not done on {}:{}, which is in the cluster of server 0 but not in the configuration; start the \
+         console with --all-members, and repeat the command on that server\n",
         cluster.address(2),
         cluster.port
     );
-    assert_eq!(session.end().with_code(0).stderr, warning);
+    assert_has(&session.end().with_code(4).stderr, &report);
 
     fs::write(cluster.config(), before).unwrap();
     let repair =
@@ -41,14 +48,53 @@ fn the_console_warns_of_a_new_member_and_keeps_its_exit_code() {
 }
 
 #[test]
-fn a_member_that_was_left_out_from_the_start_is_not_named_again() {
+fn an_unlisted_member_makes_the_change_partial_unless_it_is_left_out_on_purpose() {
     let (cluster, _daemon) = with_officers();
-    let delete =
-        |name: &str| cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ndeleteUser CO {name}\n"));
+    let run_all = |commands: &[&str]| {
+        let login = format!("loginHSM CO admin {CO_PASSWORD}");
+        let options = commands.iter().flat_map(|command| ["-c", command]);
+        run(console(&[utf8(&cluster.config()), "--yes", "-c", &login]).args(options), "")
+    };
     edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
-    assert_eq!(delete("carol").with_code(0).stderr, "");
+    assert_eq!(run_all(&["deleteUser CO carol"]).with_code(0).stderr, "");
+
     edit_servers(&cluster, |servers| servers.truncate(1));
-    assert_eq!(delete("dave").with_code(0).stderr.lines().count(), 1);
+    run_all(&["server 0", "createUser CU erin password1"]).with_code(0);
+    let exited = run_all(&["deleteUser CO dave", "changePswd CU erin password2"]).with_code(4);
+    for command in ["deleteUser", "changePswd"] {
+        assert_has(&exited.stdout, &format!("{command} success on server 0"));
+        assert_has(&exited.stderr, &format!("{command} was not done on {}", cluster.address(1)));
+    }
+}
+
+#[test]
+fn a_member_that_joins_between_the_phases_is_named() {
+    for is_console in [true, false] {
+        let (cluster, _daemon) = with_officers();
+        let relay = CommitRelay::start(&cluster);
+        let session = if is_console {
+            let mut session = Process::start(&mut console(&[utf8(&relay.config)]));
+            session.send(&format!("loginHSM CO admin {CO_PASSWORD}\ndeleteUser CO carol\n"));
+            session
+        } else {
+            let config: Value = serde_json::from_slice(&fs::read(&relay.config).unwrap()).unwrap();
+            let relayed = &config["servers"][0];
+            cluster.configure_applications(|cluster| {
+                cluster["servers"][0] = json!({ "hostname": relayed["hostname"], "port": relayed["port"] });
+            });
+            let mut delete = cli(&["user", "delete", "--username", "carol", "--role", "admin", "--config"]);
+            delete.arg(cluster.path("")).env("CLOUDHSM_ROLE", "admin");
+            Process::start(delete.env("CLOUDHSM_PIN", format!("admin:{CO_PASSWORD}")))
+        };
+
+        relay.wait_for_commit();
+        let donor = cluster.path("hsm0");
+        run(&mut hsmd(&["cluster", "add-member", utf8(&cluster.path("")), "--member", utf8(&donor)]), "")
+            .with_code(0);
+        relay.release();
+        let exited = session.end().with_code(if is_console { 4 } else { 1 });
+        assert_has(&(exited.stdout + &exited.stderr), &cluster.address(2));
+    }
 }
 
 #[test]

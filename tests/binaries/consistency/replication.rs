@@ -82,7 +82,7 @@ fn hsms_that_start_together_log_no_replication_errors() {
     let all = cluster.servers();
     let alone = cluster.run_hsm(0);
     cluster.write_servers(&all[..1]);
-    run_as_co(&cluster, "createUser CU alice crypto12\ny").with_code(0);
+    run_as_co(&cluster, "createUser CU alice crypto12\ny").with_code(4);
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
     drop(alone);
     let together = cluster.run();
@@ -99,7 +99,7 @@ fn keys_replicate_to_a_returning_member_but_users_do_not() {
     first.kill();
     let both = cluster.servers();
     cluster.write_servers(&both[1..]);
-    run_as_co(&cluster, "createUser CU bob crypto12\ny").with_code(0);
+    run_as_co(&cluster, "createUser CU bob crypto12\ny").with_code(4);
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l while_away").with_code(0);
     let first = cluster.run_hsm(0);
     first.wait_for_log(REPLICATED);
@@ -115,7 +115,7 @@ fn a_key_waits_for_its_owner_and_the_metrics_report_it() {
     second.kill();
     let both = cluster.servers();
     cluster.write_servers(&both[..1]);
-    run_as_co(&cluster, "createUser CU bob crypto12\ny").with_code(0);
+    run_as_co(&cluster, "createUser CU bob crypto12\ny").with_code(4);
     let config = cluster.config();
     let words = [utf8(&config), "singlecmd", "loginHSM", "-u", "CU", "-s", "bob", "-p", "crypto12"];
     let make = ["genSymKey", "-t", "31", "-s", "32", "-l", "bobs"];

@@ -67,38 +67,14 @@ fn following_the_advice_in_a_file_ends_random_shares_that_it_has_described_truly
 
 #[test]
 fn one_approval_serves_all_users_whose_shares_are_on_the_same_servers() {
-    let approved = approval("first", "alice bob carol");
+    let approved = approval("first", "alice bob");
     let hint = with_quorum_key(&format!("{approved}shareKey 6 bob,carol,dave 0")).with_code(1).stderr;
     assert!(!hint.contains("in server mode"), "{hint}");
 
     let steps = after(&hint, STEPS).unwrap().replace(", then ", "\n");
     let output = with_quorum_key(&format!("{approved}{steps}\nlistKeys")).with_code(0).stdout;
 
-    assert_eq!(rows_of_key(&output), ["6 AES alice - - k"]);
-}
-
-/// If one command ended only carol's share on server 0, alice and bob could not approve the next there.
-#[test]
-fn the_advice_leaves_no_share_that_too_few_users_can_approve_to_end() {
-    let mut differing = String::from("server 1\n");
-    differing += &format!("{}shareKey 6 dave 1\n", approval("dave", "alice bob carol"));
-    differing += &format!("{}shareKey 6 carol 0\n", approval("carol", "alice bob carol"));
-    let on_server_1 = format!("server 1\n{}exit\n", approval("second", "alice bob dave"));
-    let on_server_0 = format!("server 0\n{}exit\n", approval("first", "alice bob carol"));
-    // erin has no share, so that both servers refuse.
-    let refused = format!("{differing}{on_server_0}{on_server_1}shareKey 6 bob,carol,erin 0");
-    let hint = with_quorum_key(&refused).with_code(1).stderr;
-    assert!(
-        hint.contains("get its approval in server mode") && hint.contains("Do not follow the advice"),
-        "{hint}"
-    );
-
-    let steps = Vec::from_iter(after(&hint, STEPS).unwrap().split(", then "));
-    let [first, second] = steps[..] else { panic!("{hint}") };
-    let advised = format!("{differing}{on_server_0}{first}\n{on_server_1}{second}\nlistKeys");
-    let output = with_quorum_key(&advised).stdout;
-
-    assert_eq!(rows_of_key(&output), ["6 (as on 0) AES alice - - k", "6 (as on 1) AES alice dave - k"]);
+    assert_eq!(rows_of_key(&output), ["6 AES alice erin - k"]);
 }
 
 #[test]
@@ -108,7 +84,7 @@ fn a_user_is_not_denied_while_a_server_is_down() {
     family.stop(3);
 
     let by_id = "No server that responded lists user 5 as a CU; server 3 could not be asked\n";
-    let by_name = "The user may exist on server 3, which could not be asked\n";
+    let by_name = "No server that responded has this user, but server 3 could not be asked";
     for (arguments, expected) in [("5 0", by_id), ("5 1", by_id), ("carol 0", by_name)] {
         let lines = format!("{ALICE}\nshareKey 6 {arguments}\n");
         let mut command = console(&["--yes", "--allow-unreachable", "--on-refusal", "ignore"]);
@@ -118,7 +94,7 @@ fn a_user_is_not_denied_while_a_server_is_down() {
     }
 }
 
-/// Runs lines as alice on two new HSMs. Her key 6 is shared with bob and carol, and needs three approvers.
+/// Runs lines as alice on two new HSMs. Her key 6 is shared with bob, carol and erin, and needs two approvers.
 fn with_quorum_key(lines: &str) -> Exited {
     let users = ["alice", "bob", "carol", "dave", "erin"];
     let mut script = users.map(|user| format!("#! setup createUser CU {user} crypto123\n")).concat();
@@ -129,7 +105,7 @@ fn with_quorum_key(lines: &str) -> Exited {
         );
     }
     script += &format!(
-        "#! setup {ALICE}\n#! setup genSymKey -t 31 -s 32 -l k -u 4,5 -m_value 3\n{ALICE}\n{lines}\n"
+        "#! setup {ALICE}\n#! setup genSymKey -t 31 -s 32 -l k -u 4,5,7 -m_value 2\n{ALICE}\n{lines}\n"
     );
     let directory = tempfile::tempdir().unwrap();
     run(console(&["--dev", "2", "--yes", "--on-refusal", "ignore"]).current_dir(directory.path()), &script)

@@ -116,7 +116,7 @@ fn the_directory_of_hsmd_exec_leads_to_its_own_hsms_or_nowhere() {
 
     for line in OLD_TOOLS {
         let log = under_exec("", line, "").with_code(0).stderr;
-        assert!(!log.contains("not to the test cluster"), "{line}: {log}");
+        assert!(!log.contains("outside the test cluster"), "{line}: {log}");
     }
     under_exec("", CLI, "").with_code(0);
 

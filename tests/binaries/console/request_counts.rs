@@ -30,9 +30,9 @@ fn the_console_as_a_co() {
         ("listUsers", "2 ListUsers"),
         ("info server 0", ""),
         ("getHSMInfo", "2 DescribeHsm"),
-        ("createUser CU carol crypto12", "4 CreateUser, 1 ListMembers"),
-        ("changePswd CU carol crypto34", "4 ChangePassword, 1 ListMembers"),
-        ("deleteUser CU carol", "4 DeleteUser, 1 ListMembers"),
+        ("createUser CU carol crypto12", "4 CreateUser"),
+        ("changePswd CU carol crypto34", "4 ChangePassword"),
+        ("deleteUser CU carol", "4 DeleteUser"),
         ("findAllKeys 3 0", "2 ListKeys"),
         ("setAttribute 6 134 0", "4 SetAttribute"),
         ("getMValue 3", "2 GetMValue"),
@@ -80,7 +80,7 @@ fn key_mgmt_util() {
         ("exSymKey -k 9 -w 6 -out clear", "4 DescribeKey, 2 ReadAttributes, 1 UnwrapHost, 1 WrapKey"),
         (
             "imSymKey -f clear -t 31 -l imported -w 6",
-            "2 DescribeKey, 1 ExtractKey, 1 InsertKey, 1 UnwrapKey, 1 WrapHost",
+            "2 DescribeKey, 1 ExtractKey, 1 InsertKey, 1 UnwrapKey, 1 WrapForImport",
         ),
         ("deleteKey -k 9", "4 DeleteKey, 2 DescribeKey"),
     ];
@@ -117,7 +117,7 @@ fn cloudhsm_cli_as_an_admin() {
 #[test]
 fn cloudhsm_cli_as_a_crypto_user() {
     let table = [
-        ("key list", "3 InspectKey, 2 ListMembers, 2 SearchKeys"),
+        ("key list", "6 InspectKey, 2 ListMembers, 2 SearchKeys"),
         (
             "key generate-symmetric aes --key-length-bytes 32 --label second",
             "1 CreateKeys, 1 ExtractKeys, 2 InsertKeys, 2 InspectKey, 4 ListMembers, 2 ListUsers",

@@ -9,9 +9,7 @@ use serde_json::json;
 use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
 use testutils::family::Family;
-use testutils::process::{
-    Exited, PROMPT, Process, cli, console, hsmd, kmu, program_path, run, utf8, wait_limit,
-};
+use testutils::process::{Exited, PROMPT, Process, cli, console, hsmd, kmu, run, utf8, wait_limit};
 use testutils::raw_client::socket_address;
 use testutils::socket::listen;
 use testutils::tunnel::Tunnel;
@@ -158,9 +156,9 @@ fn only_members_without_a_tunnel_are_called_missing() {
         [(&[1, 0][..], &[][..]), (&[0, 1, 2, 3], &[]), (&[0, 1, 3], &[2]), (&[1, 2], &[0, 3])]
     {
         let tunnels = Tunnels::to(&family, hsms);
-        let log = tunnels.play(&[], lines).with_code(0).stderr;
+        let log = tunnels.play(&[], lines).with_code(if missing.is_empty() { 0 } else { 4 }).stderr;
         assert_eq!(named_in(&family, &log), missing, "{log}");
-        assert!(!log.contains("a new member") && !log.contains("configure --cmu"), "{log}");
+        assert!(!log.contains("configure --cmu"), "{log}");
 
         let all = tunnels.play(&["--all-members"], lines).with_code(0);
         assert_eq!(all.stdout.matches("E2E enabled").count(), hsms.len() + missing.len());
@@ -223,32 +221,6 @@ fn the_cli_names_the_port_that_it_has_tried() {
         assert_eq!(exited.stderr.contains("configure-cli -a HOST --port PORT"), configured != tried);
         assert_eq!(exited.stderr.contains("port 2223"), configured != tried);
         assert!(!exited.stdout.contains("port"), "{}", exited.stdout);
-    }
-}
-
-#[test]
-fn under_exec_the_console_warns_if_no_server_is_in_the_test_cluster() {
-    let lasting = Cluster::new(1);
-    let _daemon = lasting.run();
-    let renamed = r#"sed s/127.0.0.1/localhost/g "$CLOUDHSM_CONSOLE_CONFIG" > "$1.copy"; "$0" "$1.copy""#;
-    for (line, warns) in [
-        (r#""$0" "$1""#, true),
-        (r#""$0" "$1" "$CLOUDHSM_CONSOLE_CONFIG""#, false),
-        (r#""$0" "$CLOUDHSM_CONSOLE_CONFIG""#, false),
-        (r#""$0" --dev 1"#, false),
-        (renamed, false),
-    ] {
-        let mut exec = hsmd(&["exec", "--", "sh", "-c", &format!("{line} -c listUsers")]);
-        let exited = run(exec.args([program_path("cloudhsm_mgmt_util"), lasting.config()]), "").with_code(0);
-
-        assert!(exited.stdout.contains("app_user"));
-        assert_eq!(
-            exited.stderr.contains("\"$CLOUDHSM_CONSOLE_CONFIG\""),
-            warns,
-            "{line}: {}",
-            exited.stderr
-        );
-        assert_eq!(exited.stderr.contains(&format!("{}, not to", utf8(&lasting.config()))), warns);
     }
 }
 

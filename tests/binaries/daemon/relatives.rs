@@ -53,10 +53,10 @@ fn a_collision_gets_one_warning_whose_values_are_free() {
     let _listener = listen(("127.0.3.2", port));
 
     for (command, colliding, cause, advice) in [
-        (&*format!("{RESTORE} dr.backup"), "", "prod also has 127.0.1.1", "--net 127.0.4.0"),
+        (&*format!("{RESTORE} dr.backup"), "--net 127.0.1.0", "prod also has 127.0.1.1", "--net 127.0.4.0"),
         (
             &format!("{RESTORE} prod.backup"),
-            "",
+            "--net 127.0.1.0 --first-node 2",
             "dr also has node IDs 2, 3",
             "--net 127.0.4.0 --first-node 4",
         ),

@@ -139,7 +139,7 @@ fn each_surplus_is_named_once_and_keys_come_before_their_owner() {
     let servers = cluster.servers();
     let login = format!("loginHSM CO admin {CO_PASSWORD}\n");
     cluster.write_servers(&servers[1..]);
-    cluster.play(&format!("{login}createUser CU carol crypto123\ny\n")).with_code(0);
+    cluster.play(&format!("{login}createUser CU carol crypto123\ny\n")).with_code(4);
     cluster.write_servers(&servers[2..]);
     key_tool(&cluster.config(), "carol", "genSymKey -t 31 -s 32 -l later").with_code(0);
     cluster.write_servers(&servers);

@@ -84,7 +84,9 @@ fn a_guessed_subcommand_leads_to_a_clone() {
 
 #[test]
 fn a_clone_at_the_addresses_of_its_source_is_created_again_elsewhere() {
-    for (kept, replaced) in [("", ""), ("", "--net 127.0.2.0"), ("--host localhost", "")] {
+    for (kept, replaced) in
+        [("", "--net 127.0.1.0"), ("", "--net 127.0.2.0"), ("--host localhost", "--port 2225")]
+    {
         let home = Cluster::new(1);
         let init = format!("hsmd cluster init --nodes 2 {kept}");
         beside(&home, &format!("{init} {replaced} --dir east; hsmd backup east/hsm0 --out backup"))

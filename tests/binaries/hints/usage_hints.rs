@@ -180,7 +180,7 @@ fn help_for_a_heading_lists_its_group_and_then_the_other_matches() {
             assert!(others.iter().all(|other| !names.contains(other)), "{word}: {found:?}");
         }
     }
-    assert_eq!(listed("keys")[8..], ["compareHSM", "syncHSM", "closeSessions", "syncUser"]);
+    assert_eq!(listed("keys")[8..], ["compareHSM", "syncHSM", "closeSessions", "deleteUser", "syncUser"]);
 }
 
 /// `tests/terminal/modes.rs` shows that a terminal does get the advice.

@@ -1,9 +1,9 @@
-//! `aesWrapUnwrap` warns if the HSMs will never decrypt what it has encrypted.
+//! `aesWrapUnwrap` encrypts nothing that the HSMs will never decrypt.
 
 use super::quorum_keys::{KEY_TOOL, SIGN, play};
 
 #[test]
-fn only_encrypting_a_file_with_a_marked_key_causes_a_warning() {
+fn only_encrypting_a_file_with_a_marked_key_is_refused() {
     let encrypt = "aesWrapUnwrap -m 1 -f value -out /dev/null -w";
     let played = play(&format!(
         "{KEY_TOOL}
@@ -33,9 +33,7 @@ approveToken -f approval
 imSymKey -f value -t 31 -w 6 -l imported"
     ));
 
-    let warnings = played.with_code(0).stderr;
-    assert_eq!(warnings.matches("will never decrypt").count(), 3, "{warnings}");
-    for key in 6..=8 {
-        assert!(warnings.contains(&format!("warning: key {key} protects other keys")), "{warnings}");
-    }
+    let log = played.with_code(1).stderr;
+    assert_eq!(log.matches("would never decrypt the result").count(), 3, "{log}");
+    assert!(log.contains("3 of 28 commands failed"), "{log}");
 }

@@ -33,21 +33,36 @@ fn with_installation(script: &str) -> Exited {
 }
 
 #[test]
-fn the_key_tool_warns_only_if_it_bypasses_the_test_cluster() {
+fn under_exec_no_installed_file_leads_outside_the_test_cluster() {
     needs_cover!(OPT);
-    for (line, warns) in [
-        ("key_mgmt_util", true),
-        ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\"", false),
-        ("key_mgmt_util /opt/cloudhsm/etc/cloudhsm_client.cfg", false),
-        ("key_mgmt_util --dev 1", false),
-        ("CLOUDHSM_CONSOLE_CONFIG=absent key_mgmt_util", false),
-        ("configure --cluster \"$CLOUDHSM_CLUSTER_DIR\"; key_mgmt_util", false),
+    let install_own = "configure --cluster \"$CLOUDHSM_CLUSTER_DIR\";";
+    for (line, is_refused) in [
+        ("key_mgmt_util singlecmd listUsers", true),
+        ("key_mgmt_util /opt/cloudhsm/etc/cloudhsm_client.cfg singlecmd listUsers", true),
+        ("cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg -c listUsers", true),
+        (
+            "ln -s \"$DIR\"/*util.cfg /opt/cloudhsm/etc/link; cloudhsm_mgmt_util /opt/cloudhsm/etc/link -c listUsers",
+            true,
+        ),
+        ("unset CLOUDHSM_CONFIG_FILENAME CLOUDHSM_PIN; cloudhsm-cli user list", true),
+        ("cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
+        ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\" singlecmd listUsers", false),
+        ("key_mgmt_util --dev 1 singlecmd listUsers", false),
+        (&format!("{install_own} key_mgmt_util singlecmd listUsers"), false),
+        (
+            &format!("{install_own} unset CLOUDHSM_CONFIG_FILENAME CLOUDHSM_PIN; cloudhsm-cli user list"),
+            false,
+        ),
     ] {
-        let log = with_installation(&format!(
-            "configure --cluster \"$DIR\"; hsmd exec -- sh -ec '{line} singlecmd listUsers'"
-        ))
-        .stderr;
-        assert_eq!(log.contains("not to the test cluster"), warns, "{line}: {log}");
+        let Exited { stdout, stderr, .. } = with_installation(&format!(
+            "configure --cluster \"$DIR\"; hsmd exec -- sh -ec '{line}' || echo has failed"
+        ));
+        assert_eq!(stdout.contains("has failed"), is_refused, "{line}: {stdout}{stderr}");
+        assert_eq!(
+            (stdout + &stderr).contains("leads outside the test cluster"),
+            is_refused,
+            "{line}: {stderr}"
+        );
     }
 }
 

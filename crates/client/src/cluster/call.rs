@@ -80,7 +80,7 @@ impl Cluster {
         // The protocol has no flag for a request that injected faults must not count. But HSMs do not count a request
         // with `Reservation::Retake`, so that serves as the flag. It has no other effect on an unordered request, which
         // is one that conflicts with no other client's change and so has nothing to reserve.
-        let reservation = (self.is_uncounted && !request.is_ordered).then_some(Reservation::Retake);
+        let reservation = (self.is_uncounted && request.resource.is_none()).then_some(Reservation::Retake);
         self.call_reserving::<O, K>(number, request, reservation)
     }
 

@@ -12,7 +12,7 @@ use super::round::{DryRun, Execute, RoundKind};
 use super::{
     Cluster, LoggedInUser, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult, WaitPolicy,
 };
-use protocol::message::{LEASE, Reservation};
+use protocol::message::{LEASE, Reservation, Resource};
 use protocol::{Operation, Refusal};
 
 /// Decides how to handle errors during a change, and receives progress reports for each server.
@@ -35,6 +35,12 @@ pub trait Supervisor<O: Operation> {
     /// [`dry_run_completed`](Self::dry_run_completed). Only servers that follow this one in the scope are retried.
     fn servers_to_retry_first(&mut self, _server: &Server, _error: &ServerError) -> Vec<usize> {
         Vec::new()
+    }
+
+    /// Reports that a server has passed the dry run, but that no server will commit, because their responses together
+    /// show that the change is unsafe. By default, [`failed`](Self::failed) is called, and its choice is ignored.
+    fn vetoed(&mut self, server: &Server, error: &ServerError) {
+        self.failed(server, error);
     }
 
     /// Reports that a server has committed the change.
@@ -175,7 +181,27 @@ impl Cluster {
         }
 
         // After a veto nothing is committed, but by now the supervisor has received every server's result.
-        if is_vetoed { PreparedChange::default() } else { prepared }
+        if is_vetoed {
+            return PreparedChange::default();
+        }
+
+        if matches!(request.resource, Some(Resource::Key(_)))
+            && self.would_change_several_keys(&prepared.servers)
+        {
+            self.release(&prepared.servers, request).await;
+            for server in prepared.servers.iter().filter_map(|number| self.servers.get(*number)) {
+                supervisor.vetoed(server, &ServerError::Refused(Refusal::HandleAmbiguous));
+            }
+            return PreparedChange::default();
+        }
+        prepared
+    }
+
+    /// Returns whether the dry run of a change of a key has found different keys on these servers. Two HSMs can give
+    /// one handle to different keys, for example if both were restored from the same backup.
+    fn would_change_several_keys(&self, servers: &[usize]) -> bool {
+        let mut keys = servers.iter().filter_map(|number| self.servers.get(*number)?.key_to_change);
+        keys.next().is_some_and(|first| keys.any(|key| key != first))
     }
 
     /// Retries the dry run on one server for as long as it fails and the supervisor chooses to retry. `result` is the
@@ -225,7 +251,8 @@ impl Cluster {
         //
         // The reservation makes all servers apply conflicting changes in the same order. It is not needed for a request
         // that conflicts with nothing, or if the cluster's only server has reserved nothing so far.
-        let needs_reservation = request.is_ordered && (self.servers.len() > 1 || prepared.reserved.is_some());
+        let needs_reservation =
+            request.resource.is_some() && (self.servers.len() > 1 || prepared.reserved.is_some());
         prepared.reserved = prepared.reserved.filter(|since| since.elapsed() < LEASE / 2);
         while needs_reservation
             && prepared.reserved.is_none()

@@ -47,6 +47,7 @@ mod call;
 mod change;
 mod close;
 mod history;
+mod home;
 mod identity;
 mod login;
 mod members;
@@ -81,6 +82,8 @@ use wire::Limits;
 pub use call::CompletedCall;
 pub use change::{ChangeOutcome, Choice, PreparedChange, Supervisor};
 pub use history::ClusterChange;
+#[doc(hidden)]
+pub use home::covers;
 pub use identity::MixedClustersError;
 pub use login::LoggedInUser;
 pub use members::{DiscoveryError, authenticated_members, authenticated_members_of, members};
@@ -89,7 +92,8 @@ pub use request::{PrepareError, PreparedRequest};
 pub use result::{ServerError, ServerResult};
 pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
 pub use unlisted::{
-    Clusters, Peers, UnlistedMembers, all_unlisted, peers, peers_of_each, unlisted, with_all_members,
+    Clusters, Peers, UnlistedMembers, all_unlisted, missed_by_commit, peers, peers_of_each, unlisted,
+    with_all_members,
 };
 pub use users::{authenticated_users, authenticated_users_uncounted};
 
@@ -254,9 +258,10 @@ impl Cluster {
             };
 
             // The address may now lead to an HSM or a cluster that this server must not use.
-            let misdirection = self.misdirection(server, &mut opened);
+            let misdirection =
+                server.dial().refusal_of(&mut opened).or_else(|| self.misdirection(server, &mut opened));
             let Some(server) = self.servers.get_mut(number) else { continue };
-            server.has_certificate_error = has_certificate_error;
+            server.has_certificate_error = has_certificate_error && misdirection.is_none();
             if let Some(reason) = misdirection {
                 after(server, &OpenOutcome::Failed(reason.clone()));
                 server.refuse_connection(reason);

@@ -31,9 +31,11 @@ pub struct PreparedRequest<O> {
     pub(super) login: LoginEffect,
     /// The keys that the request's handles must still refer to: see [`with_keys`](Self::with_keys).
     pub(super) keys: Vec<KeyRef>,
-    /// Whether all servers must apply this request and other clients' changes of the same [`Resource`], such as one
-    /// key, in the same order. If so, the dry run reserves that resource.
-    pub(super) is_ordered: bool,
+    /// What the request changes, if all servers must apply it and other clients' changes of the same thing in the same
+    /// order. The dry run then reserves that resource.
+    pub(super) resource: Option<Resource>,
+    /// See [`Request::needs_every_member`].
+    pub(crate) needs_every_member: bool,
     /// The requests that particular servers get instead of this one, by server number: see
     /// [`with_variant`](Self::with_variant).
     variants: BTreeMap<usize, Self>,
@@ -118,7 +120,6 @@ impl<O: Operation> PreparedRequest<O> {
         if commit.len() > limit {
             return Err(PrepareError::TooLong);
         }
-        let is_ordered = Resource::of(request).is_some();
         Ok(Self {
             id,
             name: request.name(),
@@ -126,7 +127,8 @@ impl<O: Operation> PreparedRequest<O> {
             commit,
             login,
             keys: Vec::new(),
-            is_ordered,
+            resource: Resource::of(request),
+            needs_every_member: request.needs_every_member(),
             variants: BTreeMap::new(),
             renewable: None,
             operation: PhantomData,

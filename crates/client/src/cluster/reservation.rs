@@ -34,7 +34,7 @@ impl Cluster {
         request: &PreparedRequest<O>,
         mut reservation: Reservation,
     ) -> (Vec<ServerResult<()>>, Option<Instant>) {
-        if !request.is_ordered {
+        if request.resource.is_none() {
             return (self.dry_run(scope, request).await, None);
         }
 
@@ -57,7 +57,7 @@ impl Cluster {
             // After an interrupt, a further call is either not sent, or abandoned if its server is slow, which closes
             // the connection. So the reservation is then left to expire.
             if !self.interrupt.is_raised() {
-                self.dry_run_with(&granting, request, Reservation::Release).await;
+                self.release(&granting, request).await;
             }
 
             // Try again only if another client holds a reservation, time is left, and no interrupt ends the pause.
@@ -84,9 +84,13 @@ impl Cluster {
     ) -> Vec<ServerResult<()>> {
         let (results, reserved) = self.reserve(scope, request, Reservation::Take).await;
         if reserved.is_some() {
-            self.dry_run_with(scope, request, Reservation::Release).await;
+            self.release(scope, request).await;
         }
         results
+    }
+
+    pub(super) async fn release<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) {
+        self.dry_run_with(scope, request, Reservation::Release).await;
     }
 
     /// Commits a reserved change.

@@ -12,9 +12,10 @@ use tokio::task::JoinHandle;
 use super::ClusterIdentity;
 use super::history::History;
 use super::login::{LoggedInUser, LoginEffect};
-use files::config::ServerConfig;
+use files::config::{Home, ServerConfig};
 use protocol::ClusterType;
 use protocol::message::Notice;
+use protocol::search::KeyRef;
 use wire::Limits;
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::TrustError;
@@ -39,6 +40,8 @@ pub struct Dial {
     pub owner: Owner,
     /// The client certificate; an HSM may require one.
     pub identity: Option<Arc<TlsIdentity>>,
+    /// The cluster that the configuration file is meant for. An HSM that takes the place of a member is refused.
+    pub home: Option<Home>,
 }
 
 /// Where the cluster's CA certificate comes from.
@@ -83,6 +86,8 @@ pub struct Server {
     login: Option<LoggedInUser>,
     pub(super) has_certificate_error: bool,
     pub(super) history: History,
+    /// The key of the latest change that has passed its dry run on this server, among the changes of keys.
+    pub(super) key_to_change: Option<KeyRef>,
     /// The task of a call that its caller has stopped waiting for. The task still holds the link. When it ends, it
     /// returns the link, and the call's effect on the login.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
@@ -140,15 +145,17 @@ impl Dial {
             address: Address::Named(server.hostname.clone(), server.port),
             owner: Owner::File(server.owner_cert_path().to_owned()),
             identity: identity.map(Arc::new),
+            home: server.home.clone(),
         })
     }
 
     /// Connects and authenticates the server. If that fails, connects in limited commands mode.
     pub async fn open(&self, limits: &Limits) -> OpenOutcome {
-        self.attempt(limits).await.outcome
+        let mut outcome = self.attempt(limits).await.outcome;
+        self.refusal_of(&mut outcome).map_or(outcome, OpenOutcome::Failed)
     }
 
-    /// Like [`open`](Self::open), but also tells whether a certificate is at fault.
+    /// Like [`open`](Self::open), but also tells whether a certificate is at fault. The caller checks the HSM's home.
     pub(super) async fn attempt(&self, limits: &Limits) -> Attempt {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),
@@ -226,6 +233,7 @@ impl Server {
             login: None,
             has_certificate_error: false,
             history: History::default(),
+            key_to_change: None,
         }
     }
 
@@ -290,9 +298,8 @@ impl Server {
         }
     }
 
-    /// Returns the notice that came with the HSM's last response, which says whether the cluster's members have
-    /// changed. Returns `None` if there is no link.
-    pub(crate) fn notice(&self) -> Option<Notice> {
+    /// Returns the notice that came with the HSM's last response. Returns `None` if there is no link.
+    pub(crate) fn notice(&self) -> Option<&Notice> {
         self.link.as_ref().map(Link::notice)
     }
 
@@ -381,6 +388,7 @@ impl Server {
         // A call that was not allowed on this connection has not taken the link, so the server keeps the link that it
         // has.
         self.link = link.or(self.link.take());
+        self.key_to_change = self.notice().and_then(|notice| notice.key).or(self.key_to_change);
         if let Some(effect) = login {
             effect.apply(&mut self.login);
         }

@@ -97,6 +97,30 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
     unlisted
 }
 
+/// Returns the members that have missed a change of users or settings because the configuration lacks them. Call this
+/// right after the commit, with the servers that have made the change. Their responses have listed the members.
+pub async fn missed_by_commit(
+    cluster: &mut Cluster,
+    config: &Config,
+    done: &[usize],
+) -> Vec<(usize, Member)> {
+    let list = |number: &usize| Some((*number, cluster.servers().get(*number)?.notice()?.members.clone()?));
+    let mut lists: Vec<_> = done.iter().filter_map(list).collect();
+    lists.dedup_by(|(one, own), (other, others)| {
+        own == others && in_same_cluster(cluster, *one, *other) == Some(true)
+    });
+
+    let mut missed: Vec<(usize, Member)> = Vec::new();
+    for (source, members) in lists {
+        for member in missing_members(cluster, config, source, &members).await.0 {
+            if !missed.iter().any(|(_, known)| *known == member) {
+                missed.push((source, member));
+            }
+        }
+    }
+    missed
+}
+
 /// The other members of a server's cluster.
 #[derive(Default)]
 pub struct Peers {
@@ -165,12 +189,7 @@ pub async fn with_all_members(config: &Config, limits: Limits) -> Config {
         members.sort_by_key(|member| member.node_id);
         let (missing, _) =
             missing_members(&mut cluster, &Config::of(servers.clone()), number, &members).await;
-        for member in missing {
-            let mut server = ServerConfig::new(&member.hostname, member.port, entry.owner_cert_path());
-            server.certificate.clone_from(&entry.certificate);
-            server.pkey.clone_from(&entry.pkey);
-            servers.push(server);
-        }
+        servers.extend(missing.iter().map(|member| entry.sibling_at(&member.hostname, member.port)));
 
         if let Some(reached) = member_behind_shared_name(&cluster, number, entry, &members).await
             && let Some(server) = servers.iter_mut().find(|server| server.is_at(&entry.hostname, entry.port))

@@ -57,6 +57,15 @@ impl Connection {
         let request = PreparedRequest::new(operation)?;
         let mut results = without_replies(self.change_on(&scope, &request, coverage).await?);
         results.extend(self.fence_change(except, &request).await);
+
+        if request.needs_every_member && self.follow_notices().await {
+            let joined = self
+                .members()
+                .into_iter()
+                .filter(|number| !scope.contains(number) && !except.contains(number));
+            let reason = "it has joined the cluster during the change";
+            results.extend(joined.map(|number| (number, Err(ServerError::NotReached(reason.to_owned())))));
+        }
         self.outcome(&results)
     }
 

@@ -66,12 +66,16 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If no member has searched.
+    /// If no member has searched, or if nothing is found although [too many members](Missed::confirm_absence) were
+    /// missed.
     pub async fn find(&mut self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
         let (keys, missed) = self.search(search).await?;
-        let Missed(failures) = &missed;
-        if keys.is_empty() && !failures.is_empty() {
-            tracing::warn!("a search found no key, but not every HSM took part: {missed}");
+        let is_for_session_keys = match search {
+            SearchKeys::Usable(find) | SearchKeys::Held(find) => find.lifetime == Some(Lifetime::Session),
+            SearchKeys::All => false,
+        };
+        if keys.is_empty() && !is_for_session_keys {
+            missed.confirm_absence()?;
         }
         Ok(keys)
     }

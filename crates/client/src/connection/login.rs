@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Connection, Coverage, ProbeEffort};
+use super::{Connection, Coverage};
 use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError, WaitPolicy};
 use crate::dispatch::send_to_one;
 use crate::login::{SharedLogin, warn_if_refused};
@@ -29,7 +29,7 @@ impl Connection {
     pub async fn log_in(&mut self, login: Login) -> Result<(), Error> {
         // The links stay open: a second factor is valid only on the links that received its challenges.
         self.end_shared_login();
-        let results = self.fan_out(&PreparedRequest::new(login.clone())?, ProbeEffort::Fresh).await;
+        let results = self.send_login(&login).await?;
         let accepted: Vec<_> =
             results.iter().filter(|(_, result)| result.is_ok()).map(|(number, _)| *number).collect();
         // A refusal that only concerns one HSM, for example because it is shutting down, does not fail the login.
@@ -38,6 +38,11 @@ impl Connection {
         });
         if accepted.is_empty() || is_refused {
             self.log_out().await?;
+            let mut refused = self.missed(&results);
+            refused.0.retain(|(_, error)| is_about_account(error));
+            if !accepted.is_empty() && !refused.0.is_empty() {
+                return Err(Error::PartialLogin(refused));
+            }
             warn_if_refused(&login.password, &results);
             return Err(self.missed(&results).refusal_or(Error::Unreachable));
         }
@@ -206,4 +211,12 @@ impl Connection {
         self.shared.state().login = Some(Arc::new(shared_login));
         self.update_health();
     }
+}
+
+/// Returns whether an HSM has refused a login because of the state in which it has the account.
+fn is_about_account(error: &ServerError) -> bool {
+    matches!(
+        error,
+        ServerError::Refused(Refusal::LoginFailure | Refusal::UserLockedOut | Refusal::NoSuchUser)
+    )
 }

@@ -12,6 +12,7 @@
 mod certificates;
 mod change;
 mod create;
+mod disputed_password;
 mod failover;
 mod fence;
 mod key_change;

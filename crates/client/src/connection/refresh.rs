@@ -9,9 +9,8 @@ use std::time::{Duration, Instant};
 use super::Connection;
 use crate::cluster::Server;
 use crate::schedule::ProbeEffort;
-use protocol::message::Notice;
 
-/// The maximum age of the list of members while a member is missing, or too old to send notices. This is also how often
+/// The maximum age of the list of members while a member is missing. This is also how often
 /// the links are checked for having been closed.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -70,8 +69,7 @@ impl Connection {
     /// Returns whether a member is up, and would report a change on this connection.
     fn would_send_notice(&self, number: usize) -> bool {
         let notice = self.cluster.servers().get(number).and_then(Server::notice);
-        // The default notice means that the HSM has had nothing to report.
-        notice == Some(Notice::default())
+        notice.is_some_and(|notice| !notice.members_changed)
             && self.is_ready(number)
             && self.shared.state().membership.is_up(number)
     }

@@ -69,7 +69,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// Fails if no HSM completes the search.
+    /// Fails as [`Connection::find`](crate::Connection::find) does.
     pub fn find_keys(&self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
         self.run(async |connection| connection.find(search).await)
     }

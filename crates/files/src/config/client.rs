@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::console::{Config, ConfigError, ServerConfig};
 use super::format::{Format, explain};
+use super::home::Home;
 use super::warning::Warning;
 use super::{lenient, placeholder};
 use crate::{limit, read_text_or_pipe, unreadable};
@@ -26,6 +27,8 @@ pub struct ClientConfig {
     server: SeedServer,
     #[serde(default)]
     ssl: ClientCertificate,
+    #[serde(skip)]
+    home: Option<Home>,
     #[serde(skip)]
     warnings: Vec<Warning>,
 }
@@ -104,7 +107,7 @@ impl ClientConfig {
         let read = lenient::read::<Self>(path, text);
         let (config, warnings) =
             read.map_err(|message| ConfigError::Invalid(path.to_owned(), explain(text, accepted, message)))?;
-        Ok(Self { warnings, ..config })
+        Ok(Self { home: Home::of(path), warnings, ..config })
     }
 
     /// Returns the problems that were tolerated in the file.
@@ -146,6 +149,7 @@ impl ClientConfig {
         let mut server = ServerConfig::new(hostname, port, &self.client.e2e_owner_crt_path);
         server.certificate.clone_from(&self.ssl.certificate);
         server.pkey.clone_from(&self.ssl.pkey);
+        server.home.clone_from(&self.home);
         server
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::format::{Format, explain};
+use super::home::Home;
 use super::lenient::Lenient;
 use super::placeholder;
 use super::relocation::relocate;
@@ -76,6 +77,9 @@ pub struct ServerConfig {
     /// Unused: the TLS 1.3 cipher suites are fixed.
     #[serde(default)]
     ssl_ciphers: String,
+    /// The cluster that the entry's file is meant for.
+    #[serde(skip)]
+    pub home: Option<Home>,
 }
 
 /// The `e2e_encryption` section. As in AWS's tool, `enable` is ignored, and the console says so when it starts.
@@ -146,6 +150,8 @@ impl Config {
         for e2e in config.servers.iter_mut().filter_map(|server| server.e2e_encryption.as_mut()) {
             relocate(&mut e2e.owner_cert_path, config.created_in.as_deref(), path);
         }
+        let home = Home::of(path);
+        config.servers.iter_mut().for_each(|server| server.home.clone_from(&home));
         config.warnings = lenient.warnings(path);
         if config.servers().next().is_none() {
             return Err(ConfigError::NoServer(path.to_owned()));
@@ -224,7 +230,14 @@ impl ServerConfig {
             port,
             server_ssl: Switch::Yes,
             ssl_ciphers: String::new(),
+            home: None,
         }
+    }
+
+    /// Returns the settings for another HSM of the same cluster, named after its host.
+    #[must_use]
+    pub fn sibling_at(&self, hostname: &str, port: u16) -> Self {
+        Self { hostname: hostname.to_owned(), name: Some(hostname.to_owned()), port, ..self.clone() }
     }
 
     /// Returns whether the console connects to this HSM.

@@ -24,6 +24,7 @@
 mod client;
 mod console;
 mod format;
+mod home;
 mod lenient;
 mod log;
 mod pkcs11;
@@ -33,6 +34,7 @@ mod warning;
 
 pub use client::{ClientConfig, KeyConfig};
 pub use console::{Config, ConfigError, ServerConfig};
+pub use home::{Home, exec_directory};
 pub use lenient::{blanked, read};
 pub use log::Log;
 pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};

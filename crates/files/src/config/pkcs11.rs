@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::console::{ConfigError, ServerConfig};
 use super::format::{Format, explain};
+use super::home::Home;
 use super::log::Log;
 use super::relocation::relocate;
 use super::warning::Warning;
@@ -60,6 +61,8 @@ pub struct Pkcs11Cluster {
     client_key_hsm_tls_path: Option<PathBuf>,
     #[serde(default)]
     options: Options,
+    #[serde(skip)]
+    home: Option<Home>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -144,6 +147,7 @@ impl Pkcs11Config {
         }
         for Entry { cluster, .. } in &mut config.clusters {
             relocate(&mut cluster.hsm_ca_file, config.created_in.as_deref(), path);
+            cluster.home = Home::of(path);
         }
         Ok(Self { warnings, ..config })
     }
@@ -182,6 +186,7 @@ impl Pkcs11Config {
                 enable_certificate_storage: true,
                 ..Options::default()
             },
+            home: None,
         };
 
         Self {
@@ -286,6 +291,7 @@ impl Pkcs11Cluster {
         };
         server.certificate = first_nonempty([&self.client_cert_path, &self.client_cert_hsm_tls_path]);
         server.pkey = first_nonempty([&self.client_key_path, &self.client_key_hsm_tls_path]);
+        server.home.clone_from(&self.home);
         server
     }
 }

@@ -17,7 +17,7 @@ use protocol::creation::{CreateKeys, KeySource};
 use protocol::key::{Hash, KeyClass, KeyHandle, KeyType, Sharing, Sign, Verify};
 use protocol::quorum::Service;
 use protocol::restriction::Rule;
-use protocol::wrap::{UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapHost, WrapKey};
+use protocol::wrap::{UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey};
 use protocol::wrapping::WrapMechanism;
 
 /// The maximum number of users on AWS's older HSM type, hsm1.medium.
@@ -112,6 +112,7 @@ impl Facts<'_> {
         match self.request {
             Request::WrapKey(WrapKey { mechanism, .. })
             | Request::WrapHost(WrapHost { mechanism, .. })
+            | Request::WrapForImport(WrapForImport(WrapHost { mechanism, .. }))
             | Request::UnwrapHost(UnwrapHost { mechanism, .. })
             | Request::UnwrapKey(UnwrapKey { mechanism, .. })
             | Request::UnwrapByTemplate(UnwrapByTemplate { mechanism, .. })

@@ -22,7 +22,9 @@ use super::task::run;
 use crate::storage::store::{Store, StoreError};
 use hsm::{Certificates, Event, Hsm, SessionId, Verdict};
 use protocol::device::Member;
+use protocol::key::KeyHandle;
 use protocol::mutual_tls::MutualTls;
+use protocol::search::KeyRef;
 use protocol::{Refusal, Request};
 
 /// A handle to an HSM; clones refer to the same one. The HSM stops when all are dropped. It needs a multi-threaded
@@ -186,6 +188,11 @@ impl Engine {
     /// Returns the cluster's members, as the HSM lists them to clients.
     pub(crate) fn members(&self) -> Arc<[Member]> {
         self.published.members()
+    }
+
+    /// Returns a handle with the identity of the key that it refers to, if there is one.
+    pub(crate) fn key_ref(&self, handle: KeyHandle) -> Option<KeyRef> {
+        self.published.key_ref(handle)
     }
 
     /// Replaces the list of the cluster's members.

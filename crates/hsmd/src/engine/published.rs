@@ -16,9 +16,11 @@ use super::{Numbering, Violations};
 use hsm::{Certificates, Decision, Env, Hsm, Verdict};
 use protocol::ClusterType;
 use protocol::device::Member;
+use protocol::key::KeyHandle;
 use protocol::message::Round;
 use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
+use protocol::search::KeyRef;
 use protocol::user::UserId;
 use protocol::{Effect, Request};
 
@@ -93,6 +95,10 @@ impl PublishedState {
         let state = self.state.load();
         let (_, user) = state.hsm.users().find(|(other, _)| *other == id)?;
         Some((user.user_type, user.name.folded()))
+    }
+
+    pub(super) fn key_ref(&self, handle: KeyHandle) -> Option<KeyRef> {
+        self.state.load().hsm.key_ref(handle).ok()
     }
 
     pub(super) fn mutual_tls(&self) -> MutualTls {

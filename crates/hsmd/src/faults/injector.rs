@@ -15,14 +15,9 @@ use crate::serving::fault_request::{FaultRequest, STOPPED, execute};
 use crate::serving::run::RunningHsm;
 use crate::serving::shared::Shared;
 use crate::storage::directory::{DirectoryError, hsm_directories};
+use files::layout::CLONE_DIRECTORY;
 use files::os_error_text;
 use hsm::{Choice, LostObject};
-
-/// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
-pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
-
-/// The directory of a temporary cluster's clone, inside the cluster's own.
-pub const CLONE_DIRECTORY: &str = "temporary-clone";
 
 /// Injects faults into one running HSM.
 #[derive(Clone)]

@@ -15,8 +15,6 @@ mod relay;
 pub(crate) mod spec;
 
 pub use fault::{ConnectionFault, Fault, FaultId};
-pub use injector::{
-    CLONE_DIRECTORY, CLUSTER_VARIABLE, InjectError, Injector, has_fired, inject, inject_and_report_loss,
-};
+pub use injector::{InjectError, Injector, has_fired, inject, inject_and_report_loss};
 pub use relay::{Relay, RelayError};
 pub use spec::{FaultKind, FaultSpec, ParseFaultError};

@@ -1,14 +1,13 @@
 //! Clones a cluster straight from its directory, with a backup that exists only in memory.
 //!
-//! The clone runs beside its source. So, unlike a cluster that is restored from a backup file, it never gets one of the
-//! source's addresses. Its defaults also avoid its *relatives*: the other clusters of its clone family that lie beside
-//! the clone or beside the source.
+//! The clone runs beside its source, so it never gets one of the source's addresses. Its defaults also avoid its
+//! *relatives*: the other clusters of its clone family that lie beside the clone or beside the source.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{self, Path, PathBuf};
 
 use super::addresses::is_in_use;
-use super::backup::{BackupDefect, read_hsm};
+use super::backup::{Backup, BackupDefect, read_hsm};
 use super::clone::clone_cluster;
 use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
@@ -26,7 +25,6 @@ use protocol::message::PORT;
 
 /// Optional parameters of a clone.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct NewClone {
     /// The number of HSMs. The default is that of the source.
     pub nodes: Option<u32>,
@@ -90,11 +88,7 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     backup.verify().map_err(|defect| CloneError::Damaged(source.to_owned(), defect))?;
 
     let members = &backup.settings.members;
-    let nodes = new.nodes.unwrap_or(u32::try_from(members.len()).unwrap_or(u32::MAX));
-    if !(1..=MAX_NODES).contains(&nodes) {
-        return Err(InitError::Nodes(nodes).into());
-    }
-
+    let nodes = new.node_count(members)?;
     let neighbours = Neighbours::new(members, listeners, relatives(&backup, &[dir, &cluster_of(source)]));
     let options = Options { host: new.host.clone(), ..Options::default() };
     let cluster = choose_addresses(&neighbours, new, nodes, &options)?;
@@ -106,6 +100,41 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     }
     warn_of_newer_keys(&hsms, &backup.hsm, dir);
     Ok(read_settings(&dir.join("hsm0"))?.members)
+}
+
+/// Returns the parameters and the first node ID for a clone of a backup in `dir`.
+///
+/// Addresses that `new` [spells out](NewClone::has_addresses) are used even if they are taken, because the cluster may
+/// replace a lost one. Everything else is chosen as by [`create`].
+///
+/// # Errors
+///
+/// Fails if no addresses are free.
+pub fn place_backup(backup: &Backup, dir: &Path, new: &NewClone) -> Result<(NewCluster, u32), CloneError> {
+    let source = &backup.settings;
+    let nodes = new.node_count(&source.members)?;
+    let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
+
+    let cluster = if new.has_addresses() {
+        // With a host, the net is not used.
+        new_clone(nodes, new.net.unwrap_or(Ipv4Addr::UNSPECIFIED), new.port.unwrap_or(PORT))
+    } else {
+        choose_addresses(&neighbours, new, nodes, &Options { host: new.host.clone(), ..Options::default() })?
+    };
+    Ok((cluster, new.first_node.unwrap_or_else(|| neighbours.first_free_node(nodes))))
+}
+
+impl NewClone {
+    /// Returns whether the parameters leave no choice of addresses.
+    #[must_use]
+    pub fn has_addresses(&self) -> bool {
+        self.net.is_some() || (self.host.is_some() && self.port.is_some())
+    }
+
+    fn node_count(&self, source_members: &[Member]) -> Result<u32, InitError> {
+        let nodes = self.nodes.unwrap_or(u32::try_from(source_members.len()).unwrap_or(u32::MAX));
+        if (1..=MAX_NODES).contains(&nodes) { Ok(nodes) } else { Err(InitError::Nodes(nodes)) }
+    }
 }
 
 /// Returns the directory of the cluster that `source` is, or is a member of.

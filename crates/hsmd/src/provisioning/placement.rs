@@ -12,7 +12,6 @@ use super::clone::next_node_id;
 use super::init::{InitError, Names, NewCluster, Options, members};
 use super::pki::CaChoice;
 use super::relatives::{Relative, describe_taken_nodes, relatives};
-use crate::storage::directory::CONFIG;
 use crate::storage::settings::{HashCost, Settings};
 use files::shell_argument;
 use protocol::device::Member;
@@ -38,12 +37,12 @@ pub fn collision_warning(
     dir: &Path,
     new: &NewCluster,
     backup: &Backup,
-    first_node: Option<u32>,
+    first_node: u32,
     options: &Options,
 ) -> Option<String> {
     let source = &backup.settings;
     let neighbours = Neighbours::new(&source.members, vec![source.listen], relatives(backup, &[dir]));
-    neighbours.collision_warning(dir, new, first_node.unwrap_or(next_node_id(&source.members)), options)
+    neighbours.collision_warning(dir, new, first_node, options)
 }
 
 /// Returns options of `hsmd cluster init --from-backup`, such as `--nodes 3 --net 127.0.2.0 --first-node 3`, for a
@@ -63,7 +62,12 @@ pub fn free_clone_options(dir: &Path, backup: &Backup, first_node: Option<u32>) 
         Some(host) => format!("--host {}", shell_argument(host)),
         None => format!("--net {}", clone.net),
     };
-    let port = if clone.port == PORT { String::new() } else { format!(" --port {}", clone.port) };
+    // Without a port, a host would leave the choice of addresses to the command.
+    let port = if clone.port == PORT && options.host.is_none() {
+        String::new()
+    } else {
+        format!(" --port {}", clone.port)
+    };
     let first_node = first_node.unwrap_or_else(|| neighbours.first_free_node(nodes));
     Some(format!("--nodes {nodes} {place}{port} --first-node {first_node}"))
 }
@@ -197,9 +201,8 @@ impl Neighbours {
         let taken = self.taken_addresses(cluster, options).unwrap_or_default();
         if !taken.is_empty() {
             sentences.push(format!(
-                "{}; while another cluster runs there, {} reaches that cluster, not the clone",
-                taken.join("; "),
-                dir.join(CONFIG).display()
+                "{}; the clone cannot start while another cluster runs there",
+                taken.join("; ")
             ));
             free_values.push(self.free_address_options(cluster, options));
         }

@@ -8,7 +8,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::file_id::FileId;
+use files::FileId;
 
 /// This process as a daemon. Its HSMs each have a clone of this value.
 #[derive(Clone)]

@@ -13,7 +13,6 @@ pub mod condition;
 pub mod control;
 pub mod daemon;
 pub mod fault_request;
-mod file_id;
 mod gate;
 mod listener;
 mod notices;

@@ -1,5 +1,6 @@
 //! Starts and stops one HSM.
 
+use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -29,7 +30,7 @@ use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
 use crate::storage::store::{Store, StoreError};
 use crate::storage::vault::Vault;
-use files::os_error_text;
+use files::{os_error_text, unreadable};
 use hsm::LostObject;
 use protocol::Refusal;
 use protocol::device::Member;
@@ -169,6 +170,8 @@ impl RunningHsm {
         let replication =
             Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
         replication.set_name(read_cluster_name(directory)?);
+        let open_directory =
+            File::open(directory).map_err(unreadable(directory)).map_err(DirectoryError::from)?;
 
         let gate = Gate::new(clock.clone());
         let (engine, engine_task) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
@@ -176,6 +179,7 @@ impl RunningHsm {
         let max_connections = usize::try_from(max_connections).unwrap_or(1);
         let shared = Arc::new(Shared {
             hsm_id: hsm_id.clone(),
+            directory: open_directory,
             tls: tls.acceptor(engine.trusted_clients())?,
             engine,
             worker: Worker::new(hasher, vault, attester),

@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tokio_rustls::server::TlsStream;
 use tokio_util::sync::CancellationToken;
 
-use super::notices::ListedMembers;
+use super::notices::{ListedMembers, Subject};
 use super::shared::Shared;
 use super::unauthenticated::{Stage, TrackedConnection};
 use crate::engine::Attempt;
@@ -28,10 +28,12 @@ use crate::faults::damage;
 use crate::faults::fault::Fault;
 use crate::replication;
 use hsm::{SessionId, Verdict, Work};
+use protocol::masked::{InsertKey, InsertUser, OnConflict};
 use protocol::message::{Call, Hello, MEMBER, Reservation, Response, Round, Terms, VERSION, Welcome};
 use protocol::search::KeyRef;
 use protocol::{Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
+use wire::link::Origin;
 
 /// The reason why the HSM closed a connection.
 #[derive(Debug, thiserror::Error)]
@@ -177,8 +179,12 @@ async fn exchange_hello(
         return Err(SessionError::Version(version));
     }
 
-    let cluster = (shared.engine.cluster_type(), shared.replication.cluster_id());
-    frames.send(frame::encode(&(welcome, Some(cluster)))?).await?;
+    let origin = Origin {
+        cluster_type: shared.engine.cluster_type(),
+        cluster_id: shared.replication.cluster_id(),
+        directory: shared.directory.metadata()?.into(),
+    };
+    frames.send(frame::encode(&(welcome, Some(origin)))?).await?;
     frames.set_limit(MAX_CALL);
     Ok(if hello.version == VERSION { Caller::Client } else { Caller::Member })
 }
@@ -214,6 +220,7 @@ async fn serve_calls(
             return Err(frame::MessageError.into());
         }
         let name = call.request.name();
+        let subject = Subject::of(&call);
 
         tracked.set_stage(Stage::Calling);
         let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
@@ -236,7 +243,7 @@ async fn serve_calls(
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
-        let response = listed_members.encode(&response, &shared.engine)?;
+        let response = listed_members.encode(&response, subject, &shared.engine)?;
         // The fault `ClosesBefore` closes the connection before the next request, that is, right after this response.
         // Ask the gate before responding, because the client may react to the response by injecting the next fault.
         let closes_after = fault.is_none() && fault_may_close && shared.gate.closes_after_response();
@@ -451,6 +458,13 @@ async fn execute(
 ///
 /// The check of a password can make the HSM refuse a change, so the dry run of a change does that check. The dry run of
 /// a login does not, because a wrong password in a dry run would not count as a failed login.
+///
+/// A copy that must not replace another version is decrypted and compared, so that no HSM gets it if one refuses.
 fn is_needed_in_dry_run(work: &Work, request: &Request) -> bool {
-    matches!(work, Work::CheckPassword(_)) && request.effect() == Effect::Change
+    match request {
+        Request::InsertKey(InsertKey { existing, .. }) | Request::InsertUser(InsertUser { existing, .. }) => {
+            *existing == OnConflict::Refuse
+        }
+        _ => matches!(work, Work::CheckPassword(_)) && request.effect() == Effect::Change,
+    }
 }

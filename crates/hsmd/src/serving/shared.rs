@@ -1,5 +1,6 @@
 //! The parts of an HSM that all its connections share.
 
+use std::fs::File;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +20,8 @@ use wire::Limits;
 #[expect(missing_docs, reason = "the types are self-explanatory")]
 pub struct Shared {
     pub hsm_id: String,
+    /// The HSM's directory. It is kept open, so that no other directory gets its identity if it is deleted.
+    pub(crate) directory: File,
     /// The TLS acceptor, with the cluster's certificate and key.
     pub tls: Acceptor,
     /// The owner of the HSM's state, which decides requests.

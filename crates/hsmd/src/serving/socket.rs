@@ -25,8 +25,8 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use zeroize::Zeroizing;
 
-use super::file_id::FileId;
 use crate::storage::file_system;
+use files::FileId;
 
 /// The file name of the socket.
 const FILE_NAME: &str = "control.sock";

@@ -6,14 +6,12 @@
 //! The *owner* of a cluster is whoever runs the CA that certifies the cluster's key. The cluster is *initialized* once
 //! it has that certificate.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use aws_lc_rs::digest::{SHA256, digest};
-use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use rustls_pki_types::PrivateKeyDer;
 use zeroize::Zeroizing;
 
 use super::file_system::{KEEPS_NO_MODES, explain_unsuitable, ignores_modes, is_private};
@@ -24,13 +22,12 @@ use super::vault::{Family, Vault};
 use files::{self, ReadError, shell_argument, unreadable};
 use hsm::{Certificates, Hsm, OwnerCertificates};
 use protocol::certificate::Certificate;
-use protocol::message::ClusterId;
 use wire::anchor::{Anchor, AnchorError};
-use wire::certificate;
 use wire::pem_file::{self, PemError};
 
-/// The file in an HSM's directory that holds the [`Settings`].
-pub const SETTINGS: &str = "hsmd.json";
+pub use files::layout::{SETTINGS, member_number, present_hsm_directories};
+pub use wire::cluster_name::{CLUSTER_NAME, MANUFACTURER_ROOT, cluster_id};
+
 /// The file in an HSM's directory that holds the [`Store`].
 pub const STORE: &str = "hsm.redb";
 /// The file in an HSM's directory that holds the cluster's private key.
@@ -43,14 +40,10 @@ pub const MASTER: &str = "master.key";
 pub const FAMILY: &str = "family.key";
 /// The signing request for [`CERTIFICATE`]. An HSM's directory has it only until the cluster is initialized.
 pub const CSR: &str = "cluster.csr";
-/// The file in an HSM's directory that holds the manufacturer's CA certificate.
-pub const MANUFACTURER_ROOT: &str = "manufacturerRoot.crt";
 /// The file in an HSM's directory that holds its hardware certificate, issued by [`MANUFACTURER_ROOT`].
 pub const HARDWARE: &str = "hardware.crt";
 /// The file in an HSM's directory that holds the cluster's certificate, issued by [`HARDWARE`].
 pub const HARDWARE_SIGNED: &str = "cluster.hardware.crt";
-/// The file that names the cluster of an HSM that was added later. See [`read_cluster_name`].
-pub const CLUSTER_NAME: &str = "cluster.name";
 /// An empty file that marks an HSM as zeroized (erased) until it is initialized again.
 pub const ZEROIZED: &str = "zeroized";
 /// The owner's CA certificate, in both HSM and cluster directories.
@@ -159,17 +152,6 @@ pub fn hsm_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
     removed.directories().take(present_count.max(listed_count)).map(require_directory).collect()
 }
 
-/// Returns the HSM directories that exist at `path`: the path itself for an HSM, or each `hsmN` in it. Unlike
-/// [`hsm_directories`], this reads no file, so a damaged cluster is no obstacle. Any other path gives an empty list.
-#[must_use]
-pub fn present_hsm_directories(path: &Path) -> Vec<PathBuf> {
-    if path.join(SETTINGS).exists() {
-        vec![path.to_owned()]
-    } else {
-        numbered_directories(path).unwrap_or_default()
-    }
-}
-
 /// Returns whether a path is a cluster's directory, even a damaged one, and not that of a single HSM.
 #[must_use]
 pub fn is_cluster_directory(path: &Path) -> bool {
@@ -178,19 +160,10 @@ pub fn is_cluster_directory(path: &Path) -> bool {
 
 /// Returns the entries of a directory that are named `hsmN`, in numerical order.
 pub(crate) fn numbered_directories(path: &Path) -> Result<Vec<PathBuf>, DirectoryError> {
-    let entries = fs::read_dir(path).map_err(|source| match source.kind() {
+    files::layout::numbered_directories(path).map_err(|source| match source.kind() {
         io::ErrorKind::NotFound => DirectoryError::Missing(path.to_owned()),
         _ => unreadable(path)(source).into(),
-    })?;
-    let numbered = |entry: fs::DirEntry| Some((member_number(entry.file_name().to_str()?)?, entry.path()));
-    let sorted: BTreeSet<_> = entries.flatten().filter_map(numbered).collect();
-    Ok(sorted.into_iter().map(|(_, path)| path).collect())
-}
-
-/// Returns the N of a directory name `hsmN`.
-#[must_use]
-pub fn member_number(name: &str) -> Option<u32> {
-    name.strip_prefix("hsm")?.parse().ok()
+    })
 }
 
 /// Reads which members were removed from a cluster's directory.
@@ -206,27 +179,13 @@ pub(crate) fn read_removed(cluster: &Path) -> Result<Removed, DirectoryError> {
     }
 }
 
-/// Reads the name of an HSM's cluster: bytes that distinguish the cluster from every other, even from a clone that was
-/// created from its backup.
-///
-/// HSMs that were created together share their manufacturer's certificate, which serves as the name by default. The
-/// file [`CLUSTER_NAME`] overrides that default, for example in an HSM that joined the cluster later.
+/// Reads the [name of an HSM's cluster](wire::cluster_name).
 ///
 /// # Errors
 ///
-/// Fails if the file cannot be read.
+/// Fails if its file cannot be read.
 pub fn read_cluster_name(directory: &Path) -> Result<Vec<u8>, DirectoryError> {
-    let path = directory.join(CLUSTER_NAME);
-    match files::read_regular(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
-        Err(error) if error.is_missing() => Ok(read_certificate(&directory.join(MANUFACTURER_ROOT))?.0),
-        name => Ok(name?),
-    }
-}
-
-/// Returns the ID that HSMs with this [cluster name](read_cluster_name) send to their clients.
-#[must_use]
-pub fn cluster_id(name: &[u8]) -> ClusterId {
-    ClusterId(digest(&SHA256, name).as_ref().first_chunk().copied().unwrap_or_default())
+    Ok(wire::cluster_name::read_cluster_name(directory)?)
 }
 
 /// Returns whether a file has the CA certificate of an HSM in the file's own directory. Such a file is right for that
@@ -313,10 +272,7 @@ fn read_owner(directory: &Path) -> Result<OwnerCertificates, DirectoryError> {
 }
 
 fn read_certificate(path: &Path) -> Result<Certificate, DirectoryError> {
-    let chain = pem_file::load_chain(path)?;
-    let der: &[u8] = chain.first().map(CertificateDer::as_ref).unwrap_or_default();
-    certificate::parse(der).map_err(|error| PemError::Unusable(path.to_owned(), error))?;
-    Ok(Certificate(der.to_vec()))
+    Ok(Certificate(pem_file::load_first(path)?))
 }
 
 /// Reads an HSM's `hsmd.json`.

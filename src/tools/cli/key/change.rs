@@ -4,7 +4,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::create::check_label;
-use super::{Condition, KeyFilter, attributes};
+use super::{Condition, KeyFilter, attributes, reference};
 use crate::tools::cli::approval::ApprovalOption;
 use crate::tools::cli::login::Role;
 use crate::tools::cli::response::{CliError, CliResult, success};
@@ -102,7 +102,16 @@ impl Share {
             Sharing::Unshare => ("Key unshared successfully", "The key is not shared with this user"),
         };
         let no_such_user = format!("User does not exist: crypto-user {}", self.username);
-        let messages = [(Refusal::InvalidInput, invalid_input), (Refusal::NoSuchUser, &no_such_user)];
+        let needed = format!(
+            "Without this user, too few users could approve for key {} of {}; first share it with another crypto-user",
+            reference(key.handle),
+            session.account().map(|owner| owner.name).unwrap_or_default()
+        );
+        let messages = [
+            (Refusal::InvalidInput, invalid_input),
+            (Refusal::NoSuchUser, &no_such_user),
+            (Refusal::KeyQuorumNeedsUser, &needed),
+        ];
         session.run_with_messages(&messages, async |cluster| {
             cluster.share(&key, &self.username, sharing).await
         })?;

@@ -16,8 +16,9 @@ use super::view::KeyView;
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
-use files::{Readers, write};
+use files::Readers;
 use key_file::encoding::public_key_of;
+use key_file::write;
 use key_file::{encode, fake_pem, key_reference, public_key};
 use protocol::attribute::Attributes;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
@@ -30,7 +31,7 @@ pub(super) struct GenerateFile {
     /// Output format
     #[arg(long)]
     encoding: Encoding,
-    /// Output file; overwritten if it exists
+    /// Output file; overwritten if it exists, unless it holds another private key
     #[arg(long, value_hint = ValueHint::FilePath)]
     path: String,
 }

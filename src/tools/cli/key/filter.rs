@@ -67,11 +67,28 @@ impl Condition {
         Ok(())
     }
 
+    /// Rejects a condition without a value. With an unset variable, `attr.id=$ID` or `attr.id=0x$ID` would select
+    /// whichever key has no ID.
+    fn require_value(&self) -> Result<(), CliError> {
+        match self {
+            Self::Attribute(name, value)
+                if value.is_empty() || (name != "label" && value.eq_ignore_ascii_case("0x")) =>
+            {
+                Err(CliError(format!(
+                    "attr.{name} has no value; to select a key whose {name} is empty, use its key-reference, which key \
+                     list shows"
+                )))
+            }
+            Self::Attribute(..) | Self::Reference(_) => Ok(()),
+        }
+    }
+
     /// Returns the only key that matches the conditions.
     pub(in crate::tools::cli) fn single(
         session: &mut Session<'_>,
         conditions: &[Self],
     ) -> Result<Key, CliError> {
+        conditions.iter().try_for_each(Self::require_value)?;
         let (found, missed) = Self::find(session, conditions)?;
         match found.as_slice() {
             [] => Err(CliError::new("No key matches the filter").unless_missed("such a key", &missed)),

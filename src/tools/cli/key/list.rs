@@ -5,7 +5,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::Condition;
-use super::view::{KeyView, UserNames, attributes, reference, view};
+use super::view::{KeyView, UserNames, label, reference, view};
 use crate::tools::cli::response::{CliResult, success};
 use crate::tools::cli::session::Session;
 
@@ -80,7 +80,7 @@ impl List {
             let row = match &verbose_names {
                 _ if !session.is_crypto_user() => Some(short(None)),
                 Some(names) => view(session, names, key)?.map(Box::new).map(Row::Whole),
-                None => attributes(session, key)?.map(|attributes| short(Some(attributes.label))),
+                None => label(session, key)?.map(|label| short(Some(label))),
             };
             gone += usize::from(row.is_none());
             matched_keys.extend(row);

@@ -1,7 +1,7 @@
 //! `key replicate`: copies a key to every HSM of a cloned cluster.
 //!
 //! The key travels as a masked object, encrypted under a key that the source shares with its clones. The copy
-//! keeps its handle, and replaces an earlier copy. Most of this file only produces warnings, by comparing the
+//! keeps its handle. Most of this file only produces warnings, by comparing the
 //! *original* on the source with the destination's key before and after the copy.
 
 use std::collections::BTreeMap;
@@ -15,13 +15,13 @@ use crate::tools::advice::{
     KeyVersion, Passwords, explain_remaining_differences, key_attribute_changes, key_user_changes,
     remaining_differences,
 };
-use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm};
+use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm, conflict_policy};
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
 use client::{Coverage, Key};
 use protocol::compare::UserFingerprint;
-use protocol::masked::{ExtractKey, HandleChoice, InsertKey, OnConflict};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey};
 
 #[derive(Args)]
 pub(in crate::tools::cli) struct Replicate {
@@ -34,6 +34,9 @@ pub(in crate::tools::cli) struct Replicate {
     /// ID of the destination cluster, a clone of the source
     #[arg(long)]
     destination_cluster_id: String,
+    /// Replace a key that has other users or attributes in the destination cluster
+    #[arg(long)]
+    replace: bool,
 }
 
 /// A key's version on each HSM of a cluster that has the key, by the HSM's number.
@@ -52,20 +55,25 @@ impl Replicate {
         let key = Condition::single(session, &self.filter)?;
         let masked_objects = session
             .run(async |cluster| cluster.send_to_all(&[&key], ExtractKey { handle: key.handle }).await)?;
-        if masked_objects.len() < session.cluster().members().len() {
+        let mut originals = read_versions(session, &key);
+        let is_on_all = masked_objects.len() >= session.cluster().members().len();
+        // The source may also be the destination. That is a way to repair a key whose copies differ.
+        let is_repair = self.source_cluster_id == self.destination_cluster_id;
+        if !is_on_all || !(is_repair || are_equal_on_all(session, &originals)) {
             return Err(CliError::new("The selected key is not synchronized throughout the cluster"));
         }
         let (source_hsm, object) =
             masked_objects.into_iter().next().ok_or_else(|| CliError::new("No HSM has the key"))?;
-        let original = read_versions(session, &key).remove(&source_hsm);
+        let original = originals.remove(&source_hsm);
         let source_users = UsersByHsm::read(session);
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         let earlier = read_versions(session, &key);
+        let existing = conflict_policy(&self.source_cluster_id, &self.destination_cluster_id, self.replace);
         session.insert(
             "Key",
-            InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Replace },
+            InsertKey { object, place: HandleChoice::SameHandle, existing },
             Coverage::Reachable,
         )?;
 
@@ -166,7 +174,7 @@ impl Replicate {
                 format!(
                     "crypto-user {name}, who can use key {}, {verb} different credentials on {place}; if those on \
                      {source} are right: user replicate --username {name} --role crypto-user --source-cluster-id \
-                     {source} --destination-cluster-id {destination}",
+                     {source} --destination-cluster-id {destination} --replace",
                     reference(key.handle)
                 )
             });
@@ -174,11 +182,26 @@ impl Replicate {
     }
 }
 
-/// Reads a key on the HSMs of the selected cluster. The result only serves warnings, so it is empty if the console
-/// shows none.
+/// Returns whether every HSM of the selected cluster has the same version of a key.
+fn are_equal_on_all(session: &mut Session<'_>, versions: &Versions) -> bool {
+    // Users are compared by name, because their IDs can differ between HSMs. The owner is part of the key's identity.
+    let is_shared = versions.values().any(|(description, _)| !description.shared_with.is_empty());
+    let names = if is_shared { UserNames::read_uncounted(session) } else { UserNames::default() };
+    let compared = |(number, version): (&usize, &KeyVersion)| {
+        let (description, attributes) = version;
+        (
+            names.of_key(*number, version).shared_with,
+            description.shared_with.len(),
+            description.m_value,
+            attributes.clone(),
+        )
+    };
+
+    let all: Vec<_> = versions.iter().map(compared).collect();
+    all.len() >= session.cluster().members().len() && all.iter().all(|version| Some(version) == all.first())
+}
+
+/// Reads a key on the HSMs of the selected cluster.
 fn read_versions(session: &mut Session<'_>, key: &Key) -> Versions {
-    if !session.wants_diagnostics() {
-        return Versions::new();
-    }
     session.wait(async |cluster| cluster.inspect_uncounted(key).await).into_iter().collect()
 }

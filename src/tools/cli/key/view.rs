@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use der::Encode;
 use der::asn1::OctetStringRef;
-use serde::Serialize;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
 
 use crate::tools::advice::{KeyUsers, KeyVersion};
 use crate::tools::cli::response::CliError;
@@ -18,7 +19,7 @@ use crate::ui::sanitize::shown;
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyDescription, KeyHandle, KeyType, Lifetime, ParameterSet};
 use protocol::key_id;
-use protocol::user::{ListUsers, UserId};
+use protocol::user::{ListUsers, UserId, UserRow};
 
 /// A key with its users and attributes.
 #[derive(Serialize)]
@@ -26,7 +27,33 @@ use protocol::user::{ListUsers, UserId};
 pub(super) struct KeyView {
     key_reference: String,
     key_info: KeyInfo,
-    attributes: AttributesView,
+    attributes: MergedAttributes,
+}
+
+/// The attributes of all copies of a key, in the order of [`ATTRIBUTE_NAMES`].
+struct MergedAttributes(Vec<(&'static str, Value)>);
+
+/// The word that stands for whatever differs between HSMs.
+const INCONSISTENT: &str = "inconsistent";
+
+impl MergedAttributes {
+    fn of(copies: &[Replica]) -> Self {
+        let to_json =
+            |copy: &Replica| serde_json::to_value(AttributesView::from(&copy.attributes)).unwrap_or_default();
+        let views: Vec<Value> = copies.iter().map(to_json).collect();
+        let merged = |name| {
+            let first = views.first()?.get(name)?;
+            let is_same = views.iter().all(|view| view.get(name) == Some(first));
+            Some((name, if is_same { first.clone() } else { INCONSISTENT.into() }))
+        };
+        Self(ATTRIBUTE_NAMES.into_iter().filter_map(merged).collect())
+    }
+}
+
+impl Serialize for MergedAttributes {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|(name, value)| (name, value)))
+    }
 }
 
 #[derive(Serialize)]
@@ -57,7 +84,7 @@ struct QuorumView {
 #[serde(rename_all = "kebab-case")]
 pub(super) struct AttributesView {
     key_type: &'static str,
-    pub(super) label: String,
+    label: String,
     id: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     check_value: Option<String>,
@@ -225,15 +252,25 @@ fn algorithm_name(set: ParameterSet) -> &'static str {
 }
 
 /// The names of users, by the HSM's number and the user's ID there. A user's ID can differ between HSMs.
+#[derive(Default)]
 pub(super) struct UserNames(BTreeMap<(usize, UserId), String>);
 
 impl UserNames {
     /// Reads the users of the selected cluster.
     pub(super) fn of(session: &mut Session<'_>) -> Result<Self, CliError> {
-        let users = session.send_to_all(ListUsers)?.into_iter().flat_map(|(number, users)| {
+        session.send_to_all(ListUsers).map(Self::from_lists)
+    }
+
+    /// Like [`of`](Self::of), with requests that injected faults do not count.
+    pub(super) fn read_uncounted(session: &mut Session<'_>) -> Self {
+        Self::from_lists(session.wait(async |cluster| cluster.read_uncounted(ListUsers).await))
+    }
+
+    fn from_lists(lists: Vec<(usize, Vec<UserRow>)>) -> Self {
+        let users = lists.into_iter().flat_map(|(number, users)| {
             users.into_iter().map(move |user| ((number, user.id), user.name.to_lowercase()))
         });
-        Ok(Self(users.collect()))
+        Self(users.collect())
     }
 
     /// Returns whether any HSM has a user with this name.
@@ -286,7 +323,7 @@ pub(super) fn view(
     };
     let copies: Vec<Replica> = described.iter().map(to_replica).collect();
 
-    let coverage = |count: usize| if count >= expected_copies { "full" } else { "inconsistent" };
+    let coverage = |count: usize| if count >= expected_copies { "full" } else { INCONSISTENT };
     // Lists the users that `users_of` selects in any copy. A user's coverage says whether `users_of` selects that
     // user on all HSMs.
     let key_users = |users_of: fn(&Replica) -> &BTreeSet<String>| -> Vec<KeyUser> {
@@ -316,7 +353,7 @@ pub(super) fn view(
         }
     }
 
-    Ok(copies.first().map(|Replica { attributes, .. }| KeyView {
+    Ok(Some(KeyView {
         key_reference: reference(key.handle),
         key_info: KeyInfo {
             key_owners: key_users(|copy| &copy.owners),
@@ -327,8 +364,15 @@ pub(super) fn view(
             },
             cluster_coverage: if is_session_key { "session" } else { coverage(equal_to_first) },
         },
-        attributes: attributes.into(),
+        attributes: MergedAttributes::of(&copies),
     }))
+}
+
+/// Reads a key's label on all HSMs. Returns `None` if the key is gone, as in [`unless_gone`].
+pub(super) fn label(session: &mut Session<'_>, key: &client::Key) -> Result<Option<String>, CliError> {
+    let copies = unless_gone(session.wait(async |cluster| cluster.inspect(key).await))?.unwrap_or_default();
+    let mut labels: BTreeSet<_> = copies.into_iter().map(|(_, (_, attributes))| attributes.label).collect();
+    Ok(if labels.len() > 1 { Some(INCONSISTENT.to_owned()) } else { labels.pop_first() })
 }
 
 /// Reads a key's attributes. Returns `None` if the key is gone, as in [`unless_gone`].

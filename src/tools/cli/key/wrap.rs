@@ -2,7 +2,8 @@
 
 use clap::{Args, ValueEnum, ValueHint};
 use data_encoding::{BASE64, HEXLOWER};
-use files::{Readers, check_write, read, write};
+use files::{Readers, check_write, read};
+use key_file::write;
 use serde::Serialize;
 
 use super::attributes::{Setting, new_key};
@@ -66,7 +67,9 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
     // Wrapping uses up the approvals. Check the file first, so that they are not spent on a key that cannot be written.
     let cannot_write = |path: &str, error| CliError(format!("cannot write {path}: {error}"));
     if let Some(path) = &options.path {
-        check_write(path).map_err(|error| cannot_write(path, error))?;
+        check_write(path)
+            .and_then(|()| key_file::check_replaceable(path, &[]))
+            .map_err(|error| cannot_write(path, error))?;
     }
     for approval in [&options.wrapping_approval, &options.payload_approval].into_iter().flatten() {
         submit(session, approval)?;

@@ -11,15 +11,18 @@ use std::collections::BTreeMap;
 use clap::{Args, Subcommand};
 
 use super::approval::ApprovalOption;
+use super::key::reference;
 use super::login::{Role, User, role};
 use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
-use crate::tools::advice::similar_user;
+use crate::tools::advice::{format_needing_keys, similar_user};
 use crate::tools::outcome::Effect;
 use crate::ui::sanitize::shown;
 use client::Error;
-use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserRow, is_name};
+use protocol::user::{
+    ChangePassword, CreateUser, DeleteUser, ForceDeleteUser, ListKeysNeeding, ListUsers, UserRow, is_name,
+};
 use protocol::{Refusal, Secret};
 use repeat::own_account_advice;
 use replicate::Replicate;
@@ -36,6 +39,9 @@ pub enum Command {
     /// List all users
     List,
     /// Change a user's password, which also unlocks the user
+    ///
+    /// The user's quorum public key still approves afterwards. To take over the account of someone who has left, also
+    /// log in as that user, and replace the key with `user change-quorum token-sign register`.
     ChangePassword(ChangePasswordCommand),
     /// Set up or remove multi-factor authentication (MFA)
     #[command(subcommand)]
@@ -114,6 +120,9 @@ pub(super) struct Create {
 pub(super) struct Delete {
     #[command(flatten)]
     user: UserOptions,
+    /// Delete the user even if too few users remain for a key's quorum; nobody can approve for that key again
+    #[arg(long)]
+    abandon_keys: bool,
     #[command(flatten)]
     approval_option: ApprovalOption,
 }
@@ -194,8 +203,28 @@ impl Delete {
         }
         let user_type = self.user.role.user_type();
         let name = self.user.username.clone();
-        session.change(&hsms_without_user, DeleteUser { user_type, name })?;
+        let delete = DeleteUser { user_type, name };
+        if self.abandon_keys {
+            session.change(&hsms_without_user, ForceDeleteUser(delete))?;
+        } else {
+            let coverage = session.coverage;
+            match session.wait(async |cluster| cluster.change(&hsms_without_user, delete, coverage).await) {
+                Err(Error::Refused(Refusal::KeyQuorumNeedsUser)) => return Err(self.needed_error(session)),
+                deleted => deleted.map_err(|error| session.describe(error, &[]))?,
+            }
+        }
         success(self.user.shown())
+    }
+
+    /// Returns the error that names the keys whose quorum needs the user.
+    fn needed_error(&self, session: &mut Session<'_>) -> CliError {
+        let list = ListKeysNeeding { name: self.user.username.clone() };
+        let keys =
+            format_needing_keys(session.wait(async |cluster| cluster.read_uncounted(list).await), reference);
+        CliError(format!(
+            "Without this user, too few users could approve for {keys}. Each owner first shares the key with another \
+             crypto-user; --abandon-keys loses these keys for good instead"
+        ))
     }
 }
 

@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use clap::Args;
 
 use super::{UserOptions, list};
-use crate::tools::advice::{has_same_credentials, stays_locked, user_changes};
+use crate::tools::advice::{Passwords, has_same_credentials, stays_locked, user_changes};
 use crate::tools::cli::login::role;
-use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm};
+use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm, conflict_policy};
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
 use protocol::Refusal;
 use protocol::compare::UserDetails;
-use protocol::masked::{ExtractUser, InsertUser, OnConflict};
+use protocol::masked::{ExtractUser, InsertUser};
 use protocol::user::UserRow;
 
 #[derive(Args)]
@@ -27,6 +27,9 @@ pub(in crate::tools::cli) struct Replicate {
     /// Cloned cluster to copy the user to
     #[arg(long)]
     destination_cluster_id: String,
+    /// Replace a user who has other credentials in the destination cluster
+    #[arg(long)]
+    replace: bool,
 }
 
 #[derive(serde::Serialize)]
@@ -50,22 +53,20 @@ impl Replicate {
             .iter()
             .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
             .ok_or_else(|| CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
-        self.check_consistent(&found)?;
         let masked_user =
             session.run(async |cluster| cluster.send_to(source_hsm, ExtractUser { id }).await)?;
         let source_users = UsersByHsm::read(session);
+        let user_type = self.user.role.user_type();
+        let originals = source_users.details(user_type, &self.user.username);
+        self.check_consistent(&found, &originals)?;
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
         let earlier_users = UsersByHsm::read(session);
-        session.insert(
-            "User",
-            InsertUser { object: masked_user, existing: OnConflict::Replace },
-            session.coverage,
-        )?;
+        let existing = conflict_policy(&self.source_cluster_id, &self.destination_cluster_id, self.replace);
+        session.insert("User", InsertUser { object: masked_user, existing }, session.coverage)?;
 
-        let user_type = self.user.role.user_type();
-        if let Some(original) = source_users.details(user_type, &self.user.username).get(&source_hsm) {
+        if let Some(original) = originals.get(&source_hsm) {
             self.warn_of_result(session, original, &earlier_users.details(user_type, &self.user.username));
         }
 
@@ -74,19 +75,22 @@ impl Replicate {
     }
 
     /// Fails if the source's HSMs disagree about the user, because the copy would come from an arbitrary one of them.
-    /// `found` has the user's entry on each HSM that has responded.
-    fn check_consistent(&self, found: &BTreeMap<usize, Option<UserRow>>) -> Result<(), CliError> {
-        let is_missing_somewhere = found.values().any(Option::is_none);
-        let is_only_on_some = |has: fn(&UserRow) -> bool| {
-            found.values().flatten().any(has) && !found.values().flatten().all(has)
+    /// `found` has the user's entry on each HSM that has responded, and `details` the user's credentials there.
+    fn check_consistent(
+        &self,
+        found: &BTreeMap<usize, Option<UserRow>>,
+        details: &BTreeMap<usize, &UserDetails>,
+    ) -> Result<(), CliError> {
+        let differ = |one: &UserDetails, other: &UserDetails| {
+            Passwords::compare(one, other) == Passwords::Different
+                || (one.quorum_key, one.second_factor) != (other.quorum_key, other.second_factor)
         };
-        let keys_differ =
-            is_only_on_some(|user| user.second_factor) || is_only_on_some(|user| user.quorum_key);
-        // The source may also be the destination. That is a way to repair a user whose MFA or quorum key is on only
-        // some HSMs, so differing keys are allowed then.
-        let is_to_another_cluster = self.source_cluster_id != self.destination_cluster_id;
+        let may_differ = details.len() < found.len()
+            || details.values().any(|one| details.values().any(|other| differ(one, other)));
 
-        if is_missing_somewhere || (keys_differ && is_to_another_cluster) {
+        // The source may also be the destination. That is a way to repair a user whose credentials differ.
+        let is_to_another_cluster = self.source_cluster_id != self.destination_cluster_id;
+        if found.values().any(Option::is_none) || (may_differ && is_to_another_cluster) {
             return Err(CliError::new("Specified user is inconsistent across the cluster"));
         }
         Ok(())

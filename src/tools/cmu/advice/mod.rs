@@ -120,6 +120,7 @@ fn for_remedy(
         Remedy::CloseSessions => account::close_sessions(session, failed, servers),
         Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
         Remedy::HandleTaken => Some(copying::handle_taken(session)),
+        Remedy::ShareFirst => sharing::for_needed_user(session, failed, servers),
         Remedy::Store => Some(store_failure_hint()),
         Remedy::Initialize => owner::for_untrusted_server(session, *servers.first()?),
         Remedy::Approvals => approvals::for_missing_approvals(session, failed, *servers.first()?),

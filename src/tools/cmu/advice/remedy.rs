@@ -25,6 +25,8 @@ pub(super) enum Remedy {
     MissingKey,
     /// On the destination of a copy, the key's handle belongs to another key.
     HandleTaken,
+    /// The owners of some keys have to share them with other users.
+    ShareFirst,
     /// The cluster has to be initialized.
     Initialize,
     /// The operation needs quorum approvals.
@@ -54,8 +56,11 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::UserOwnsKeys => Line(
             "List the keys first, with listKeys, since others may use them. Their owner deletes them with \
              deleteKey -k HANDLE in key_mgmt_util. If the owner has left, a CO can take over the account with \
-             changePswd.",
+             changePswd. The leaver's key for approvals then still works, so log in to the account and replace that key \
+             with registerQuorumPubKey.",
         ),
+        R::KeyQuorumNeedsUser => Remedy::ShareFirst,
+        R::HandleAmbiguous => Line("compareHSM shows which servers have which key; to choose one, use server mode"),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
         }
@@ -102,6 +107,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         | R::SecondFactorForOfficers
         | R::ServiceNotOffered
         | R::CopyIsOlder
+        | R::CopyDiffers
         | R::CreatedAlready
         | R::DeletedAlready
         | R::CreatedWithSecondFactor => NoAdvice,

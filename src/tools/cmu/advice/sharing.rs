@@ -1,29 +1,26 @@
 //! Explains why `shareKey` was rejected, because the HSM reports only that the input is invalid.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::slice;
 
 use super::copying::copy_users;
 use super::{FailedCommand, Session};
+use crate::tools::advice::format_needing_keys;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::compare::format_servers;
+use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyClass, KeyDescription, KeyHandle, ReadAttributes};
-use protocol::user::{ListUsers, UserRow, UserType};
+use protocol::user::{ListKeysNeeding, ListUsers, UserRow, UserType};
 
 const AMBIGUOUS_ID: &str = "An ID means different users on different servers; give the users by name";
 const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack a share\n\
     To script this, put these commands in a file by themselves, and pass --on-refusal ignore --on-error continue";
 
 /// Only a user who has a key on a server can approve there, so an approval in global mode fails if the shares differ.
-/// The repair after one command knows nothing of the next command's users, and could leave too few to approve it.
-const APPROVE_SEPARATELY: &str = "Before each command, get its approval in server mode, on the servers that have its shares\n\
-    Do not follow the advice that these commands print; afterwards, listKeys shows whether a share is left";
-
-/// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
-/// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
+const APPROVE_SEPARATELY: &str =
+    "Before each command, get its approval in server mode, on the servers that have its shares";
 /// which do not name both a key and users, or if one of those requests fails.
 pub(super) fn diagnose(
     session: &mut Session<'_>,
@@ -62,6 +59,32 @@ pub(super) fn diagnose(
     } else {
         format!("Share a key with 8 users at most; getKeyInfo {handle} lists those who have it")
     })
+}
+
+/// Names the keys whose quorum needs the user of a failed `deleteUser`, or the users of a failed `shareKey`.
+pub(super) fn for_needed_user(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    servers: &[usize],
+) -> Option<String> {
+    let Some((user_type, name)) = failed.type_and_name else {
+        let handle = failed.key?;
+        let owner = &session.server(*servers.first()?)?.login()?.name;
+        return Some(format!(
+            "Key {handle} of {} would have fewer users than its M value; first share it with another CU: shareKey \
+             {handle} <user> 1",
+            shown(owner)
+        ));
+    };
+
+    let replies = session.replies_without_fault_count(servers, ListKeysNeeding { name: name.to_owned() });
+    let keys = format_needing_keys(replies, |handle| handle.to_string());
+    Some(format!(
+        "Without {}, too few users could approve for {keys}\n\
+         Each owner first shares the key with another CU. To lose these keys for good instead: {} -abandonKeys",
+        shown(name),
+        failed.line_for_user(user_type, name)
+    ))
 }
 
 /// An HSM refuses a whole unshare if one of the users has no share there. This says which servers do share the key
@@ -132,12 +155,10 @@ fn explain_unshare(
 /// Returns the commands that end the shares of `holders`. `answered` are the servers that have told their shares.
 ///
 /// The commands run in the current mode. The same command in the server mode of two HSMs would be two concurrent
-/// changes, after which replication withdraws any other share that only one of those HSMs has. For a key with a
-/// quorum, the commands take that risk all the same; see [`names_on_each_server`].
+/// changes, after which replication withdraws any other share that only one of those HSMs has.
 fn advise_unshare(handle: KeyHandle, m_value: u8, holders: &[&Holder], answered: &[usize]) -> String {
     let has_quorum = m_value > 1;
-    let groups =
-        if has_quorum { names_on_each_server(holders, answered) } else { names_with_same_servers(holders) };
+    let groups = names_with_same_servers(holders);
     let commands = groups.iter().map(|names| format!("shareKey {handle} {} 0", names.join(",")));
     let steps = Vec::from_iter(commands).join(", then ");
 
@@ -160,24 +181,6 @@ fn names_with_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
         groups.entry(servers).or_default().push(name.to_string());
     }
     groups.into_values().collect()
-}
-
-/// Returns the names of the holders on each server. In the example above, the groups are `bob,carol` and `bob`. So one
-/// command ends all of a server's shares. A key with a quorum needs that, because after a first command, too few users
-/// may be left on the server to approve a second.
-///
-/// The largest group comes first, because the command for a smaller group would end only some of that server's shares.
-fn names_on_each_server(holders: &[&Holder], servers: &[usize]) -> Vec<Vec<String>> {
-    let mut groups = Vec::new();
-    for number in servers {
-        let on_server = holders.iter().filter(|holder| holder.servers.contains(number));
-        let names: Vec<String> = on_server.map(|holder| holder.name.to_string()).collect();
-        if !names.is_empty() && !groups.contains(&names) {
-            groups.push(names);
-        }
-    }
-    groups.sort_by_key(|names| Reverse(names.len()));
-    groups
 }
 
 /// A user with whom a key is shared.

@@ -159,16 +159,17 @@ impl UserLists {
             found.map(|row| UserRef::exactly(row.user_type, name).to_string()).collect();
         match candidates.len() {
             0 if !self.0.is_empty() => {
-                let caveat = self
-                    .format_unanswered(session)
-                    .map(|servers| format!("The user may exist on {servers}, which could not be asked"));
-                let suggestion = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
-                session.remark =
-                    caveat.into_iter().chain(suggestion).reduce(|one, other| format!("{one}\n{other}"));
-                Err(Stop::refused(
-                    Refusal::NoSuchUser,
-                    format!("There is no user {user}; listUsers shows the users."),
-                ))
+                session.remark = did_you_mean(self.0.iter().flat_map(|(_, users)| users), name);
+                Err(match self.format_unanswered(session) {
+                    Some(servers) => Stop::failed(format!("cannot tell whether there is a user {user}"))
+                        .with_hint(format!(
+                            "No server that responded has this user, but {servers} could not be asked."
+                        )),
+                    None => Stop::refused(
+                        Refusal::NoSuchUser,
+                        format!("There is no user {user}; listUsers shows the users."),
+                    ),
+                })
             }
             // Either the name is unambiguous, or no server has responded, which the command itself reports.
             0 | 1 => Ok(()),

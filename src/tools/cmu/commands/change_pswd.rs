@@ -22,6 +22,9 @@ Changes a user's password on every server, or in server mode on the selected one
 failed logins, which unlocks the user. Users can change their own password, and a CO can change anyone's. The user
 must not be logged in anywhere else.
 
+A key that the user has registered for approvals still works afterwards. To take over the account of someone who has
+left, also log in as that user, and replace the key with registerQuorumPubKey.
+
 Changing the PRECO's password on a new HSM makes that user a CO, and activates the HSM.
 
 With -2fa, a CO also gets a new second factor, as described for createUser. Without -2fa, any existing second factor

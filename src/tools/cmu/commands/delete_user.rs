@@ -5,42 +5,50 @@ use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
 use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
-use crate::tools::grammar::Permission;
+use crate::tools::grammar::{Argument, Permission};
 use protocol::Refusal;
 use protocol::user::{self, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "deleteUser",
-    arguments: &[USER_TYPE, USER_NAME],
+    arguments: &[USER_TYPE, USER_NAME, ABANDON_KEYS],
     summary: "Delete a user",
     description: "\
 Deletes a CO, a PRECO or a CU from every server, or in server mode from the selected one. A user who is logged in
 cannot be deleted. The command does not prompt for confirmation, but deletes nothing unless every server accepts the
-change.",
+change.
+
+A CU who owns keys cannot be deleted. Nor can a CU without whom a key would have fewer users than its M value: the
+key's owner must first share it with another CU. With -abandonKeys after the name, that CU is deleted anyway, and
+nobody can ever approve an operation with those keys.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |args| {
         let type_word = args.text(&USER_TYPE)?;
         let name = args.text(&USER_NAME)?;
-        Ok(Box::new(DeleteUser { type_word, name }))
+        Ok(Box::new(DeleteUser { type_word, name, abandons_keys: args.has(&ABANDON_KEYS) }))
     },
 };
+
+const ABANDON_KEYS: Argument = Argument::switch("-abandonKeys").overriding();
 
 struct DeleteUser {
     type_word: String,
     name: String,
+    abandons_keys: bool,
 }
 
 impl Action for DeleteUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self { type_word, name } = *self;
+        let Self { type_word, name, abandons_keys } = *self;
         let user_type = UserType::parse(&type_word);
         check_type(session.console, user_type)?;
-        let repeat_line = format!("deleteUser {type_word} {name}");
+        let option = if abandons_keys { " -abandonKeys" } else { "" };
+        let repeat_line = format!("deleteUser {type_word} {name}{option}");
         let verify_command = "listUsers";
         let operation = user::DeleteUser { user_type, name: name.clone() };
         // According to AWS's guide, deleteUser has no confirmation banner, and uses a different prompt after a failure.
-        Change {
+        let change = Change {
             heading: Some(format!("Deleting user {name}({type_word})")),
             prompt: &RETRY_ROLL_BACK_IGNORE,
             already_done: Some(AlreadyDone {
@@ -48,8 +56,12 @@ impl Action for DeleteUser {
                 by_same_command: Refusal::DeletedAlready,
             }),
             ..Change::new(COMMAND.name, repeat_line, verify_command)
+        };
+        if abandons_keys {
+            change.run(session, user::ForceDeleteUser(operation))
+        } else {
+            change.run(session, operation)
         }
-        .run(session, operation)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

@@ -50,7 +50,7 @@ impl Action for SetAttribute {
         }
         let repeat_line = repeat_line(&operation);
         let verify_command = "getAttribute";
-        Change::of_key(COMMAND.name, repeat_line, verify_command).run(session, operation)
+        Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

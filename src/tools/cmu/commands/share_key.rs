@@ -39,7 +39,7 @@ impl Action for Share {
         // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them.
         let share = Some(self.check_users(session)?);
         let verify_command = "getKeyInfo";
-        let change = Change { share, ..Change::of_key(COMMAND.name, self.command_line(), verify_command) };
+        let change = Change { share, ..Change::new(COMMAND.name, self.command_line(), verify_command) };
         confirm_with_banner(session)?;
         let has_only_ids = self.users.iter().all(|user| matches!(user, UserRef::Id(_)));
         if has_only_ids {

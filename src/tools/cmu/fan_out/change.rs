@@ -11,7 +11,7 @@
 use std::collections::BTreeSet;
 
 pub(in crate::tools::cmu) use super::change_wording::{AlreadyDone, Change, NewUser};
-use super::members::warn_of_new_members;
+use super::members::record_missed_members;
 use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
 use crate::tools::cmu::advice::forgotten_login::hint_at_missing_login;
@@ -189,6 +189,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
 
         let outcome =
             self.supervised(async |cluster, supervisor| cluster.commit(prepared, request, supervisor).await);
+        record_missed_members(self.session, self.change.name, &outcome.done);
         if let Some(share) = &mut self.change.share {
             share.read_remaining_shares(self.session, &outcome);
         }
@@ -287,13 +288,12 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         if let Some(warning) = self.change.password_warning(outcome) {
             self.session.console.warn(&warning);
         }
-        // HSMs pass changes to keys on to the rest of their cluster. Any other change has missed the HSMs that have
-        // joined the cluster since the session began.
-        if !self.change.is_replicated {
-            warn_of_new_members(self.session, self.change.name, done);
-        }
         // `Stop::Servers` means that the command has failed on some servers, whose errors have been printed.
-        if self.prompt_state.has_failed { Err(Stop::Servers) } else { Ok(()) }
+        match (self.prompt_state.has_failed, self.session.tally.missed_members()) {
+            (true, _) => Err(Stop::Servers),
+            (false, []) => Ok(()),
+            (false, _) => Err(Stop::MissedMembers),
+        }
     }
 
     fn format_partial_outcome<O: Operation>(

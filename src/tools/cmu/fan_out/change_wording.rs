@@ -29,8 +29,6 @@ pub(in crate::tools::cmu) struct Change {
     pub(in crate::tools::cmu) already_done: Option<AlreadyDone>,
     /// The user whom `createUser` creates. Some servers may already have that user, with another password.
     pub(in crate::tools::cmu) new_user: Option<NewUser>,
-    /// Whether the HSMs pass the change on to members that the console does not reach, as they do for keys.
-    pub(in crate::tools::cmu) is_replicated: bool,
     /// The users of `shareKey`, whose IDs must be checked on each server before it commits.
     pub(in crate::tools::cmu) share: Option<CheckedShare>,
 }
@@ -78,18 +76,8 @@ impl Change {
             is_own_password: false,
             already_done: None,
             new_user: None,
-            is_replicated: false,
             share: None,
         }
-    }
-
-    /// Like [`new`](Self::new), for a change to a key.
-    pub(in crate::tools::cmu) fn of_key(
-        name: &'static str,
-        repeat_line: String,
-        verify_command: &'static str,
-    ) -> Self {
-        Self { is_replicated: true, ..Self::new(name, repeat_line, verify_command) }
     }
 
     /// Returns the command line that repairs this server.

@@ -1,4 +1,4 @@
-//! Warns about cluster members that a command has not reached.
+//! Reports the cluster members that a command has not reached, because the configuration lacks them.
 //!
 //! AWS's procedure for cloned clusters lists one HSM of each cluster. HSMs replicate keys but not users, and an HSM
 //! that lacks a key's owner never receives the key. A command can therefore succeed on every configured server and
@@ -10,44 +10,44 @@ use std::sync::Arc;
 use serde_json::json;
 
 use crate::tools::cmu::Session;
-use client::cluster::{Server, UnlistedMembers, all_unlisted, peers_of_each};
+use client::cluster::{Server, UnlistedMembers, all_unlisted, missed_by_commit};
 use files::config::{Config, ServerConfig};
+use protocol::device::Member;
 use protocol::message::PORT;
 
 impl Session<'_> {
-    /// Returns the members that the configuration lacks at startup, for the caller to warn of. The session remembers
-    /// these members, so that [`warn_of_new_members`] warns only of members that join later.
+    /// Returns the members that the configuration lacks at startup, for the caller to warn of.
     pub(crate) fn unlisted_at_startup(&mut self, config: &Config) -> Vec<UnlistedMembers> {
         let unlisted = self.wait(async |cluster, _| all_unlisted(cluster, config).await);
-        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
-        let members = members.map(|member| address_entry(&member.hostname, member.port));
-        self.known_members = Some(Config::of(config.entries().iter().cloned().chain(members)));
         with_unique_names(self, unlisted)
     }
 }
 
-/// Warns about members that have joined since the console started, and so have missed a change. `done` has the numbers
-/// of the servers that have made the change.
-pub(in crate::tools::cmu) fn warn_of_new_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
-    if !session.wants_diagnostics() {
+/// Records the members of a lasting cluster that a global change of users has missed. `done` has the numbers of the
+/// servers that have just made the change. Server mode and a disabled entry leave members out on purpose.
+pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, done: &[usize]) {
+    if !session.is_lasting || session.pinned.is_some() {
         return;
     }
-    let known = session.known_members.clone().unwrap_or_else(|| session_config(session));
-    let mut servers = Vec::new();
-    for members in session.clusters() {
-        // Ask one server of each cluster for its members. Choose a server that has just made the change, because it is
-        // unlikely to keep the operator waiting.
-        servers.extend(members.into_iter().find(|number| done.contains(number)));
+
+    let config = session.config.clone().unwrap_or_else(|| session_config(session));
+    let missed = session.wait(async |cluster, _| missed_by_commit(cluster, &config, done).await);
+    for (source, member) in &missed {
+        session.tally.note_missed_member(format!(
+            "{command} was not done on {}, which is in the cluster of server {source} but not in the configuration; \
+             start the console with --all-members, and repeat the command on that server",
+            format_address(&member.hostname, member.port)
+        ));
     }
-    let peers = session.without_fault_count(async |cluster| peers_of_each(cluster, &known, &servers).await);
-    for (number, peers) in servers.iter().zip(peers) {
-        for dial in peers.unlisted {
-            session.console.warn(&format!(
-                "{command} was not done on {}, a new member of the cluster of server {number}; start the console with \
-                 --all-members, and repeat the command on that server",
-                format_address(&dial.hostname, dial.port)
-            ));
-        }
+    record_unlisted(session, missed.iter().map(|(_, member)| member));
+}
+
+/// Adds members to the command's JSON object, if there are any.
+fn record_unlisted<'m>(session: &mut Session<'_>, members: impl Iterator<Item = &'m Member>) {
+    let row = |member: &Member| json!({ "node_id": member.node_id, "hostname": member.hostname, "port": member.port });
+    let rows: Vec<_> = members.map(row).collect();
+    if !rows.is_empty() {
+        session.tally.add_json_field("unlisted_members", || rows.into());
     }
 }
 
@@ -68,13 +68,7 @@ pub(in crate::tools::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict
             cluster.asked.name
         ));
     }
-    if !unlisted.is_empty() {
-        let members = unlisted.iter().flat_map(|cluster| &cluster.members);
-        let rows = members.map(
-            |member| json!({ "node_id": member.node_id, "hostname": member.hostname, "port": member.port }),
-        );
-        session.tally.add_json_field("unlisted_members", || rows.collect());
-    }
+    record_unlisted(session, unlisted.iter().flat_map(|cluster| &cluster.members));
 }
 
 /// Makes the names in a warning unambiguous.

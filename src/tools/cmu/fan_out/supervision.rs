@@ -130,6 +130,13 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
         numbers
     }
 
+    fn vetoed(&mut self, server: &Server, failure: &ServerError) {
+        // No answer could make the change safe, so there is no prompt.
+        self.record_failure(server, failure);
+        self.print(&self.format_failure(server, failure));
+        self.prompt_state.has_failed = true;
+    }
+
     fn done(&mut self, server: &Server, reply: O::Reply) {
         self.tally.done::<O>(server.number(), &reply);
         self.print(&(self.format_success)(server));

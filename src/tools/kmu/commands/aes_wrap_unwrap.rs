@@ -14,13 +14,11 @@ use crate::tools::kmu::wrapping::DEFAULT_IV;
 use crate::tools::kmu::{Action, Code, Command, Session};
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
-use client::cluster::{Cluster, PreparedRequest, ServerError};
 use files::{exists, read};
-use protocol::cipher::{CipherMechanism, Decrypt};
+use protocol::SecretBytes;
 use protocol::key::KeyHandle;
 use protocol::wrap::{WrapHost, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
-use protocol::{Refusal, SecretBytes};
 
 pub(super) static COMMAND: Command = Command {
     name: "aesWrapUnwrap",
@@ -29,7 +27,8 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Encrypts or decrypts a file with an AES key in the HSM, using AES key wrap with PKCS #5 padding. The result is
 written to a file, and printed in hex. If the key needs approvals, this consumes an approved token for service 5
-(USE_KEY).",
+(USE_KEY). A key that is or was trusted is refused, because the HSMs would never decrypt the result; to import a key
+under it, use imSymKey or importPrivateKey.",
     example: "aesWrapUnwrap -f 3DES.key -w 6 -m 1 -out 3DES.key.wrapped",
     permission: Some(Permission::of::<WrapHost>()),
     build: |args| {
@@ -123,11 +122,6 @@ impl Action for AesWrapUnwrap {
         check_distinct("-out", out, &self.file)?;
         session.print(warning);
 
-        // If the key has a quorum, the HSMs tell whether it decrypts only while the session has an approved token.
-        // Wrapping consumes that token, so ask first.
-        let is_irreversible = matches!(self.mode, Mode::Wrap)
-            && session.console.has_diagnostics()
-            && session.watched(async |cluster| never_decrypts(cluster, self.wrapping).await);
         let result = self.wrap_or_unwrap(session, input);
         if result.is_err() && !exists(out) {
             // After a failure, AWS's KMU leaves an empty output file. Do the same, so that a script that continues
@@ -137,13 +131,6 @@ impl Action for AesWrapUnwrap {
         let result = result?;
 
         self.write(out, &result)?;
-        if is_irreversible {
-            session.console.warn(&format!(
-                "warning: key {} protects other keys, so the HSMs will never decrypt the result; keep the original \
-                 file, or encrypt it with another key",
-                self.wrapping
-            ));
-        }
         // Record the printed bytes as a value that may differ between runs.
         session.result.record_random("data", &hex_dump(&result));
         let written = format!("\nresult written to file {out}\n");
@@ -182,21 +169,6 @@ impl AesWrapUnwrap {
             }
         }
     }
-}
-
-/// Returns whether any of the HSMs refuses to decrypt data with a key because the key protects other keys, as a
-/// trusted key does. An HSM still wraps a file with that key, because importing a key begins with the same request.
-///
-/// The key's attributes do not tell, because the refusal remains after a CO has withdrawn the trust. So this sends the
-/// dry run of a decryption, which writes no audit record and consumes no quorum token.
-async fn never_decrypts(cluster: &mut Cluster, key: KeyHandle) -> bool {
-    let encrypted = WrappedBytes { bytes: vec![0; CipherMechanism::AesEcb.block()], iv: Vec::new() };
-    let decrypt = Decrypt { key, mechanism: CipherMechanism::AesEcb, encrypted, recipient: Vec::new() };
-    let Ok(request) = PreparedRequest::new(decrypt) else { return false };
-
-    let nodes = cluster.server_numbers();
-    let results = cluster.uncounted(async |cluster| cluster.dry_run(&nodes, &request).await).await;
-    results.iter().any(|result| matches!(result, Err(ServerError::Refused(Refusal::TrustedKeyDecrypts))))
 }
 
 /// Checks that the IV is the default one, and returns the text to print: a warning if no IV was given, and otherwise an

@@ -7,7 +7,8 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Session};
-use files::{Readers, write};
+use files::Readers;
+use key_file::write;
 use protocol::key::KeyHandle;
 use protocol::masked::{ExtractKey, MaskedObject};
 

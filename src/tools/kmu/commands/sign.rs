@@ -4,9 +4,10 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::{first, states};
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
-use crate::tools::kmu::transport::{check_writable, keep_input};
+use crate::tools::kmu::transport::{check_no_private_key, check_writable, keep_input};
 use crate::tools::kmu::{Action, Code, Command, Session};
-use files::{Readers, write};
+use files::Readers;
+use key_file::write;
 use protocol::key::{self, KeyHandle, SignMechanism};
 
 pub(super) static COMMAND: Command = Command {
@@ -50,6 +51,7 @@ impl Action for Sign {
         // Signing may use up other users' approvals. Check the file first, so that they are not spent on a signature
         // that cannot be written.
         check_writable(&self.out)?;
+        check_no_private_key(&self.out)?;
         keep_input(&self.file, &self.out)?;
 
         // Record what the signature depends on: the key and, for some schemes, randomness.

@@ -4,8 +4,8 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
-    NULL_DEVICE, attributes, check_distinct, check_savable, check_writable, keep_input, nodes_with,
-    quiet_step, write_public,
+    NULL_DEVICE, attributes, check_distinct, check_no_private_key, check_savable, check_writable, keep_input,
+    nodes_with, quiet_step, write_public,
 };
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
 use crate::tools::kmu::{Action, Code, Command, Session};
@@ -87,6 +87,7 @@ impl Action for WrapKey {
         // Wrapping may use up other users' approvals. Check the file first, so that they are not spent on a key that
         // cannot be written.
         check_writable(&self.out)?;
+        check_no_private_key(&self.out)?;
         self.keep_aad_file()?;
 
         let key_attributes = attributes(session, self.handle);

@@ -112,7 +112,8 @@ fn create_with_second_factor(family: &Family, server: usize) {
     session.wait_for("Enter filename:");
     run(&mut console(&["sign", "--key", utf8(&key), utf8(&digests)]), "").with_code(0);
     session.send(&format!("{}\n", utf8(&digests)));
-    session.end().with_code(0);
+    // The configuration lists only one member.
+    session.end().with_code(4);
 }
 
 /// Writes a token, its signature and the public key, and returns their paths as arguments of `registerQuorumPubKey`.

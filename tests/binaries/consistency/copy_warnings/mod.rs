@@ -231,7 +231,7 @@ fn an_admins_key_replicate_names_what_it_has_replaced_and_other_credentials() {
             history: &[NewKey, Officer(EAST, "changePswd CU alice crypto456")],
             warning: "crypto-user alice, who can use key 0x0000000000000008, has different credentials on west; if those \
                 on east are right: user replicate --username alice --role crypto-user --source-cluster-id east \
-                --destination-cluster-id west",
+                --destination-cluster-id west --replace",
             // bob cannot use key 8.
             control: &[NewKey, Officer(EAST, NEW_PASSWORD)],
         },
@@ -375,7 +375,7 @@ fn warnings(family: &Family, role: Role, command: &str) -> String {
 
 fn copy(family: &Family, role: Role, command: &str) -> Exited {
     if command.contains(" replicate ") {
-        return replicate(family, role, command, "west");
+        return replicate(family, role, &format!("{command} --replace"), "west");
     }
     let login = match role {
         Admin => format!("CO admin {CO_PASSWORD}"),

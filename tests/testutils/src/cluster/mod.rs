@@ -103,6 +103,16 @@ impl Cluster {
         self.path("cloudhsm_mgmt_util.cfg")
     }
 
+    /// Moves the configuration files out of the cluster's directory, and leaves links. The clients then know only what
+    /// the files say, as on another host.
+    pub fn move_configs_out(&self) {
+        for name in ["cloudhsm_mgmt_util.cfg", "cloudhsm-pkcs11.cfg"] {
+            let outside = self.path("..").join(name);
+            fs::rename(self.path(name), &outside).unwrap();
+            std::os::unix::fs::symlink(outside, self.path(name)).unwrap();
+        }
+    }
+
     /// Writes a `cloudhsm_client.cfg` that names this HSM.
     pub fn write_client_config(&self, node: u32, minimum_nodes: u32) -> PathBuf {
         let ca = self.path("customerCA.crt");

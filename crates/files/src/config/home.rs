@@ -1,0 +1,52 @@
+//! Ties a configuration file to a cluster by the place where the file lies.
+//!
+//! A file has only addresses and a CA certificate, which a cluster may share with its copies and clones. But whoever
+//! names a file in a cluster's directory means the HSMs of that directory.
+
+use std::env;
+use std::path::{self, Path, PathBuf};
+
+use crate::layout::{CLUSTER_VARIABLE, present_hsm_directories};
+
+/// The directory of the files that AWS's tools read by default.
+const INSTALLED: &str = "/opt/cloudhsm/etc";
+
+/// The cluster that a configuration file is meant for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Home {
+    /// The file lies in this directory of a cluster. At the address of a member, only that member may respond. The file
+    /// may also list servers at other addresses, such as those of a clone.
+    Directory(PathBuf),
+    /// The file is installed on this machine, and the program runs under `hsmd exec`, whose test cluster has this
+    /// directory. Only that cluster and its clone may respond.
+    TestCluster(PathBuf),
+}
+
+impl Home {
+    /// Returns the home of the configuration file at this path. Most files outside a cluster's directory have none.
+    pub(super) fn of(config: &Path) -> Option<Self> {
+        let directory = config.canonicalize().ok()?.parent()?.to_owned();
+        if let Some(test_cluster) = exec_directory()
+            && (is_installed(&directory) || path::absolute(config).ok()?.parent().is_some_and(is_installed))
+        {
+            return Some(Self::TestCluster(test_cluster));
+        }
+        (!present_hsm_directories(&directory).is_empty()).then_some(Self::Directory(directory))
+    }
+}
+
+/// Returns the directory of the test cluster, if this program runs under `hsmd exec`.
+///
+/// A user may have set either variable for a lasting cluster. So the variables count only if the console's
+/// configuration lies in the cluster's directory, as `hsmd exec` arranges it.
+#[must_use]
+pub fn exec_directory() -> Option<PathBuf> {
+    let resolved = |variable| Path::new(&env::var_os(variable)?).canonicalize().ok();
+    let directory = resolved(CLUSTER_VARIABLE)?;
+    (resolved("CLOUDHSM_CONSOLE_CONFIG")?.parent() == Some(&directory)).then_some(directory)
+}
+
+fn is_installed(directory: &Path) -> bool {
+    let installed = Path::new(INSTALLED).canonicalize();
+    directory.canonicalize().is_ok_and(|directory| installed.is_ok_and(|installed| installed == directory))
+}

@@ -1,0 +1,78 @@
+//! Keeps a command's output from replacing a private key, such as the cluster's own `customerCA.key`.
+//!
+//! A file may be replaced if its keys are only references to keys in an HSM. A real key may be replaced by itself, or
+//! by its reference. No copy is kept then, because that is how a user removes the plaintext of an imported key.
+
+use std::path::Path;
+
+use der::Decode;
+use pem::Pem;
+use pkcs1::RsaPrivateKeyRef;
+use pkcs8::PrivateKeyInfoRef;
+use sec1::EcPrivateKey;
+
+use super::{KeyFileError, PrivateKey, is_private_label, parse_block};
+use files::{AccessError, Readers, content_at_risk, pem_blocks};
+use protocol::key::KeyType;
+
+/// Writes a file that a command names, as [`files::write`] does.
+///
+/// # Errors
+///
+/// Also fails if the write would destroy a private key.
+pub fn write(path: &str, content: &[u8], readers: Readers) -> Result<(), AccessError> {
+    check_replaceable(path, content)?;
+    files::write(path, content, readers)
+}
+
+/// Checks that a file has no private key other than the one in its new content. A command whose output is never a
+/// private key can pass an empty content, and so check the file before it acts.
+///
+/// # Errors
+///
+/// Fails if the write would destroy a private key.
+pub fn check_replaceable(path: &str, new: &[u8]) -> Result<(), AccessError> {
+    let Some(old) = content_at_risk(Path::new(path)).filter(|old| **old != new) else { return Ok(()) };
+    let new_keys: Vec<_> =
+        private_blocks(path, new).unwrap_or_default().into_iter().flat_map(parse_block).collect();
+    let is_replaceable = |block| match parse_block(block) {
+        Ok((_, Some(_reference))) => true,
+        Ok((key, None)) => new_keys.iter().any(|(new, _)| is_same_key(&key, new)),
+        // An encrypted key, or one of another kind, cannot be compared.
+        Err(_) => false,
+    };
+
+    // A damaged block may still be somebody's only copy of a key.
+    let loses_nothing =
+        private_blocks(path, &old).is_some_and(|blocks| blocks.into_iter().all(is_replaceable));
+    if loses_nothing { Ok(()) } else { Err(AccessError::PrivateKey) }
+}
+
+/// Returns the private keys of a file in PEM, or the one key of a file in DER. Returns `None` if a block is damaged.
+fn private_blocks(path: &str, content: &[u8]) -> Option<Vec<Pem>> {
+    let as_der = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"].map(|label| Pem::new(label, content));
+    let is_key = |block: &Pem| matches!(parse_block(block.clone()), Ok(_) | Err(KeyFileError::Flawed(_)));
+    match as_der.into_iter().find(is_key) {
+        Some(block) => Some(vec![block]),
+        None => pem_blocks(Path::new(path), content, is_private_label).ok(),
+    }
+}
+
+/// Returns whether two keys have the same public number, or the same secret. A reference has only the former, whereas
+/// the file of an EC or DSA key may have only the latter.
+fn is_same_key(one: &PrivateKey, other: &PrivateKey) -> bool {
+    numbers(one).zip(numbers(other)).is_some_and(|((own_public, own_secret), (public, secret))| {
+        (own_public.is_some() && own_public == public) || own_secret == secret
+    })
+}
+
+/// Returns a key's modulus or point, if it has one, and its secret number.
+fn numbers(key: &PrivateKey) -> Option<(Option<&[u8]>, &[u8])> {
+    let der = PrivateKeyInfoRef::from_der(&key.pkcs8).ok()?.private_key.as_bytes();
+    Some(if key.key_type == KeyType::Rsa {
+        let rsa = RsaPrivateKeyRef::from_der(der).ok()?;
+        (Some(rsa.modulus.as_bytes()), rsa.private_exponent.as_bytes())
+    } else {
+        EcPrivateKey::from_der(der).map_or((None, der), |ec| (ec.public_key, ec.private_key))
+    })
+}

@@ -1,0 +1,122 @@
+//! No command ruins a key or a file that it was not meant to change.
+
+use super::on_lasting_cluster;
+
+/// `register NAME KEY` registers the key pair in the file KEY.pem for a CU. `approved SERVICE KEY COMMAND` runs a
+/// command as alice, with the approvals of alice's key and of bob's key KEY.
+const QUORUM: &str = r#"register() {
+    echo "registration of $1" > token
+    openssl pkey -in $2.pem -pubout -out $2.pub; openssl dgst -sha256 -sign $2.pem -out signature token
+    console CU $1 "registerQuorumPubKey CU $1 token signature $2.pub"
+}
+approved() {
+    rm -f input t approval; mkfifo input
+    cloudhsm_mgmt_util prod --yes --on-refusal abort < input & local session=$!
+    exec 3> input
+    printf 'loginHSM CU alice crypto12\ngetToken 6 alice t %s\n' $1 >&3
+    until [ -s t ]; do sleep 0.05; done
+    cloudhsm_mgmt_util sign --approver alice --type CU --key alice.pem --approval approval t
+    cloudhsm_mgmt_util sign --approver bob --type CU --key $2.pem --approval approval t
+    printf 'approveToken approval\n%s\n' "$3" >&3
+    exec 3>&-
+    wait $session
+}
+for name in alice bob heir; do openssl genrsa -out $name.pem 2048; done
+register alice alice; register bob bob"#;
+
+#[test]
+fn a_quorum_keeps_the_users_that_it_needs() {
+    let script = r#"kmu genECCKeyPair -i 2 -l root -u 4 -m_value 2
+        ends 1 'key 7 of alice' co 'deleteUser CU bob'
+        ends 1 'key 0x0000000000000007 of alice' admin user delete --username bob --role crypto-user
+        ends 1 'Key 7 of alice would have fewer users' approved 7 bob 'shareKey 7 bob 0'
+
+        # As the hint says. Just enough users remain then.
+        approved 7 bob 'shareKey 7 carol 1'
+        co 'deleteUser CU bob'
+        ends 1 'deleteUser CU carol -abandonKeys' co 'deleteUser CU carol'
+        co 'deleteUser CU carol -abandonKeys'"#;
+    on_lasting_cluster(2, &format!("{QUORUM}\n{script}"));
+}
+
+#[test]
+fn each_m_value_counts_until_it_is_out_of_reach() {
+    let script = r#"co 'createUser CU dave crypto12'
+        register() {
+            echo $1 > token; openssl genrsa -out $1.pem 2048
+            openssl pkey -in $1.pem -pubout -out $1.pub; openssl dgst -sha256 -sign $1.pem -out signature token
+            console CU $1 "registerQuorumPubKey CU $1 token signature $1.pub"
+        }
+        for name in alice bob carol dave; do register $name; done
+        cli key generate-symmetric aes --label key --key-length-bytes 32 --share-crypto-users bob carol dave \
+            --manage-key-quorum-value 2 --use-key-quorum-value 4
+        delete() { admin user delete --role crypto-user --username "$@"; }
+        ends 1 abandon-keys delete dave
+        delete dave --abandon-keys
+        delete carol
+        ends 1 abandon-keys delete bob"#;
+    on_lasting_cluster(2, script);
+}
+
+#[test]
+fn the_advised_takeover_replaces_the_leavers_key_for_approvals() {
+    let script = r#"kmu genSymKey -t 31 -s 32 -l root -u 4 -m_value 2
+        key_mgmt_util prod singlecmd loginHSM -u CU -s bob -p crypto12 genSymKey -t 31 -s 32 -l own
+        ends 1 'changePswd.*registerQuorumPubKey' co 'deleteUser CU bob'
+        ends 0 registerQuorumPubKey cloudhsm_mgmt_util prod -c 'help changePswd'
+        ends 0 'change-quorum token-sign register' cloudhsm-cli user change-password --help
+
+        co 'changePswd CU bob crypto12'
+        register bob heir
+        fails approved 6 bob 'shareKey 6 carol 1'
+        approved 6 heir 'shareKey 6 carol 1'"#;
+    on_lasting_cluster(2, &format!("{QUORUM}\n{script}"));
+}
+
+#[test]
+fn no_file_is_encrypted_with_a_key_that_will_never_decrypt_it() {
+    on_lasting_cluster(
+        2,
+        "kmu genSymKey -t 31 -s 32 -l wrapping
+        openssl rand -out data 32; openssl ecparam -name prime256v1 -genkey -noout -out ec.pem
+        kmu aesWrapUnwrap -m 1 -f data -w 6 -out wrapped
+        for trust in 1 0; do
+            co \"setAttribute 6 134 $trust\"
+            ends 1 'use imSymKey or importPrivateKey' kmu aesWrapUnwrap -m 1 -f data -w 6 -out never
+            [ ! -s never ]
+            kmu imSymKey -f data -t 31 -l imported -w 6
+            kmu importPrivateKey -f ec.pem -l imported -w 6
+        done",
+    );
+}
+
+#[test]
+fn no_output_replaces_another_private_key() {
+    on_lasting_cluster(
+        2,
+        r#"kmu genSymKey -t 31 -s 32 -l wrapping; kmu genECCKeyPair -i 2 -l pair; kmu genSymKey -t 31 -s 32 -l data
+        openssl pkey -in "$PROJECT/tests/keys/rsa-2048.pem" -out rsa.pem; openssl ecparam -name prime256v1 -genkey -noout -out ec.pem
+        openssl pkey -in ec.pem -outform DER -out der; openssl pkey -in ec.pem -aes128 -passout pass:secret -out encrypted
+        for file in rsa.pem ec.pem der encrypted; do
+            cp $file before
+            for command in 'cli key generate-file --encoding reference-pem --filter key-reference=8 --path' \
+                'cli key generate-file --encoding pem --filter key-reference=7 --path' 'kmu exportPubKey -k 7 -out' \
+                'kmu getCaviumPrivKey -k 8 -out' 'kmu exportPrivateKey -k 8 -w 6 -out' 'kmu exSymKey -k 9 -w 6 -out' \
+                'kmu wrapKey -k 8 -w 6 -out' 'kmu sign -f before -k 8 -m 17 -out' 'kmu getAttribute -o 8 -a 3 -out'; do
+                ends 1 'holds another private key' $command $file
+            done
+            ends 1 'holds another private key' cu "getKeyInfo 8 $file"
+            cmp before $file
+        done
+
+        for key in rsa ec; do
+            handle=$(kmu importPrivateKey -f $key.pem -l $key -w 6 | sed -n 's/.*Key Handle: //p')
+            kmu exportPrivateKey -k $handle -w 6 -out $key.pem
+            cli key generate-file --encoding reference-pem --filter attr.label=$key --path $key.pem
+            ends 0 "has key handle: $handle" kmu IsValidKeyHandlefile -f $key.pem
+            kmu getCaviumPrivKey -k 8 -out $key.pem
+            kmu exportPubKey -k 7 -out $key.pem
+        done
+        [ "$(echo rsa* ec*)" = 'rsa.pem ec.pem' ]"#,
+    );
+}
