@@ -40,7 +40,8 @@ impl ExecConfig {
 
     fn in_place_of(named: &Path, replaceable: &[&str]) -> Option<Self> {
         let path = PathBuf::from(env::var_os("CLOUDHSM_CONSOLE_CONFIG")?);
-        let directory = exec_directory()?;
+        // A script may have pointed the variable at another cluster.
+        let directory = exec_directory().filter(|directory| resolved(&path).parent() == Some(directory))?;
         let is_replaceable = replaceable.iter().any(|file| resolved(Path::new(file)) == resolved(named));
         if !is_replaceable || !INSTALLED_FILES.iter().all(|file| is_unconfigured(Path::new(file))) {
             return None;

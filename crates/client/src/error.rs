@@ -30,7 +30,8 @@ pub enum Error {
     /// Some HSMs have accepted a login, but these others have refused it. Nobody is logged in.
     #[error(
         "only some HSMs accept this password: {}. To repair that, an admin sets the password again with `user \
-         change-password`, or creates a missing user with `user create`",
+         change-password`, or creates a missing user with `user create`. The only admin uses changePswd in the server \
+         mode of cloudhsm_mgmt_util",
         .0.describe_login_refusals()
     )]
     PartialLogin(Missed),

@@ -55,4 +55,4 @@ pub use connection::{Connection, Coverage, Key, Presence};
 pub use error::{Error, Missed};
 pub use pool::Client;
 pub use restrictions::{RestrictionError, Restrictions};
-pub use settings::{REPORT_FILE, Settings};
+pub use settings::Settings;

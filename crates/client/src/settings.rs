@@ -6,12 +6,9 @@ use std::time::Duration;
 
 use crate::cluster::Dial;
 use files::config::Pkcs11Cluster;
+use files::layout::{CLUSTER_VARIABLE, REPORT_FILE};
 use wire::Limits;
 use wire::pem_file::PemError;
-
-/// The name of the [report file](Settings::report_file). `hsmd exec`, which runs a program against a test cluster,
-/// creates the file in that cluster's directory.
-pub const REPORT_FILE: &str = "violations";
 
 /// The addresses of a cluster, and a client's policies.
 #[derive(Clone, Debug)]
@@ -59,7 +56,7 @@ impl Settings {
             copies: if cluster.needs_two_copies() { 2 } else { 1 },
             retries: cluster.retries(),
             allows_weak_ecdsa: cluster.allows_weak_ecdsa(),
-            report_file: env::var_os("CLOUDHSM_CLUSTER_DIR")
+            report_file: env::var_os(CLUSTER_VARIABLE)
                 .map(|directory| Path::new(&directory).join(REPORT_FILE)),
             failover_timeout: cluster.failover_timeout().unwrap_or(default.failover_timeout),
             ..default

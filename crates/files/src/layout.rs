@@ -7,6 +7,13 @@ use std::{fs, io};
 /// The file in an HSM's directory that holds its settings.
 pub const SETTINGS: &str = "hsmd.json";
 
+/// The socket in an HSM's directory, on which the HSM listens while it runs.
+pub const CONTROL_SOCKET: &str = "control.sock";
+
+/// The file in a test cluster's directory to which clients append the rules of AWS's HSMs that they have broken. Only
+/// `hsmd exec` creates it.
+pub const REPORT_FILE: &str = "violations";
+
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
 pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
 

@@ -116,7 +116,7 @@ pub enum AccessError {
     #[error("a terminal; use -hpswd to type a password")]
     Terminal,
     /// The file has a private key, which the write would destroy.
-    #[error("it holds another private key; name another file, or remove this one first")]
+    #[error("it holds a private key that would be lost; name another file, or remove this one first")]
     PrivateKey,
 }
 

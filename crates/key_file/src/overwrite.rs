@@ -5,6 +5,7 @@
 
 use std::path::Path;
 
+use aws_lc_rs::agreement::{self, ECDH_P256, ECDH_P384, ECDH_P521};
 use der::Decode;
 use pem::Pem;
 use pkcs1::RsaPrivateKeyRef;
@@ -48,14 +49,27 @@ pub fn check_replaceable(path: &str, new: &[u8]) -> Result<(), AccessError> {
     if loses_nothing { Ok(()) } else { Err(AccessError::PrivateKey) }
 }
 
-/// Returns the private keys of a file in PEM, or the one key of a file in DER. Returns `None` if a block is damaged.
+/// Returns the private keys of a file in PEM, or the one key of a file in DER. Returns `None` if a block is damaged, or
+/// if the file is an encrypted key in DER.
 fn private_blocks(path: &str, content: &[u8]) -> Option<Vec<Pem>> {
+    if is_encrypted_der(content) {
+        return None;
+    }
     let as_der = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"].map(|label| Pem::new(label, content));
     let is_key = |block: &Pem| matches!(parse_block(block.clone()), Ok(_) | Err(KeyFileError::Flawed(_)));
     match as_der.into_iter().find(is_key) {
         Some(block) => Some(vec![block]),
         None => pem_blocks(Path::new(path), content, is_private_label).ok(),
     }
+}
+
+/// Returns whether a file is an encrypted PKCS #8 key or a PKCS #12 archive. Both name their format within their first
+/// bytes, by an identifier below `1.2.840.113549.1`.
+fn is_encrypted_der(content: &[u8]) -> bool {
+    const PKCS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01";
+    // These are the encryption schemes of PKCS #5 and of PKCS #12, and the data of PKCS #7 that an archive begins with.
+    let names_format = |bytes: &[u8]| matches!(bytes.strip_prefix(PKCS), Some([5, _] | [12, 1] | [7, 1]));
+    content.windows(PKCS.len() + 2).take(20).any(names_format)
 }
 
 /// Returns whether two keys have the same public number, or the same secret. A reference has only the former, whereas
@@ -66,13 +80,29 @@ fn is_same_key(one: &PrivateKey, other: &PrivateKey) -> bool {
     })
 }
 
-/// Returns a key's modulus or point, if it has one, and its secret number.
-fn numbers(key: &PrivateKey) -> Option<(Option<&[u8]>, &[u8])> {
+/// Returns a key's modulus or the X coordinate of its point, if that is known, and its secret number.
+fn numbers(key: &PrivateKey) -> Option<(Option<Vec<u8>>, &[u8])> {
     let der = PrivateKeyInfoRef::from_der(&key.pkcs8).ok()?.private_key.as_bytes();
     Some(if key.key_type == KeyType::Rsa {
         let rsa = RsaPrivateKeyRef::from_der(der).ok()?;
-        (Some(rsa.modulus.as_bytes()), rsa.private_exponent.as_bytes())
+        (Some(rsa.modulus.as_bytes().to_vec()), rsa.private_exponent.as_bytes())
     } else {
-        EcPrivateKey::from_der(der).map_or((None, der), |ec| (ec.public_key, ec.private_key))
+        EcPrivateKey::from_der(der).map_or((None, der), |ec| (x_coordinate(&ec), ec.private_key))
     })
+}
+
+/// A file may have its key's point in full, compressed to the X coordinate, or not at all. In the last case, the point
+/// can be computed on the three curves that AWS-LC offers for that.
+fn x_coordinate(key: &EcPrivateKey<'_>) -> Option<Vec<u8>> {
+    let compute = |curve| {
+        agreement::PrivateKey::from_private_key(curve, key.private_key).ok()?.compute_public_key().ok()
+    };
+    let point = match key.public_key {
+        Some(point) => point.to_vec(),
+        None => [&ECDH_P256, &ECDH_P384, &ECDH_P521].into_iter().find_map(compute)?.as_ref().to_vec(),
+    };
+    match point.split_first()? {
+        (4, x_and_y) => x_and_y.get(..x_and_y.len() / 2).map(<[u8]>::to_vec),
+        (_, x) => Some(x.to_vec()),
+    }
 }

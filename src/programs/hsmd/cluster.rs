@@ -221,8 +221,8 @@ fn init_from_backup(
             None => format!("--net {} --port {}", cluster.net, cluster.port),
         };
         report(&format!(
-            "hsmd: chose {place}, so that the clone can run beside its source; `hsmd restore` gives a lost cluster its old \
-             addresses"
+            "hsmd: chose {place}, so that the clone can run beside its source; to give a lost cluster its old \
+             addresses, pass them with --net, or use `hsmd restore`"
         ));
     }
     // The next steps would fail until the program at a taken address has stopped.

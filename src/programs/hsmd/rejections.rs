@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use client::REPORT_FILE;
+use files::layout::REPORT_FILE;
 use hsmd::engine::Violations;
 
 use crate::ui::plural::counted;

@@ -31,9 +31,11 @@ impl CliError {
     /// Call this on an error which says that a search has not found `what`. If some HSMs have `missed` the search, they
     /// may have the object, so the error is replaced by one that says that the answer is unknown.
     pub(super) fn unless_missed(self, what: &str, missed: &Missed) -> Self {
-        if missed.0.is_empty() {
-            return self;
-        }
+        if missed.0.is_empty() { self } else { Self::unknown(what, missed) }
+    }
+
+    /// Returns the error of a search for `what` that has found nothing, but that some HSMs have `missed`.
+    pub(super) fn unknown(what: &str, missed: &Missed) -> Self {
         Self(format!(
             "Cannot tell whether there is {what}, as not every HSM answers. {missed}. Repeat the command when all HSMs can \
              be reached"
@@ -93,8 +95,8 @@ impl From<Refusal> for CliError {
             }
             Refusal::UserOwnsKeys => "The user owns keys; delete them first",
             Refusal::CopyDiffers => {
-                "The destination has a different version, which may lack a revoked share or a retired password; if the \
-                 source's is right, pass --replace"
+                "The destination has a different version. Replacing it could bring back a revoked share or a retired \
+                 password; if the source's version is right, pass --replace"
             }
             Refusal::MxnAuthFailed => "Quorum approval is required for this operation",
             Refusal::MValueInvalid => "Invalid quorum value provided.",

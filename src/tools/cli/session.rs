@@ -237,8 +237,12 @@ impl<'a> Session<'a> {
 
     /// Converts an error to this program's message, or to the command's own for a refusal in `messages`.
     pub(super) fn describe(&self, error: Error, messages: &[(Refusal, &str)]) -> CliError {
+        let missed = self.cluster().unreached();
         match error {
             Error::Refused(Refusal::MxnAuthFailed) if self.is_crypto_user() => CliError::new("Quorum Failed"),
+            Error::Refused(Refusal::NoSuchUser) if !missed.0.is_empty() => {
+                CliError::unknown("such a user", &missed)
+            }
             Error::Refused(refusal) => messages
                 .iter()
                 .find(|(known, _)| *known == refusal)

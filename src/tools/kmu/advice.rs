@@ -17,6 +17,10 @@ const CREATE_USER: &str = "A CO creates users in cloudhsm_mgmt_util: createUser"
 const SYNC_USER: &str = "Another HSM has this user. A CO copies it from there, unless the user was being deleted, in the \
     server mode of cloudhsm_mgmt_util: syncUser";
 
+/// The advice if only some HSMs accept a password. An expect script may wait for that word, so the text avoids it.
+const SET_AGAIN: &str = "The other HSMs have accepted this login, so those that refuse it have missed a change. Each \
+    retry counts towards a lockout there. A CO repairs that in cloudhsm_mgmt_util: changePswd";
+
 /// The advice if the HSM refuses to use a key for data, because the key may protect other keys. The HSM does not say
 /// which of two causes applies, so the advice names both.
 const KEY_PROTECTS_KEYS: &str = "\
@@ -57,19 +61,20 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
             let advice =
                 after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
 
+            let is_accepted_elsewhere = session
+                .cluster
+                .servers()
+                .iter()
+                .filter(|node| !nodes.contains(&node.number()))
+                .filter_map(Server::login)
+                .any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name));
+            if is_accepted_elsewhere && refusal == Refusal::LoginFailure {
+                return Some(SET_AGAIN.to_owned());
+            }
             // `after_login` has no advice if none of the nodes that refused the login has listed the user. In that
             // case, another node may have accepted the login, or the name may be misspelt.
             let advice = advice.or_else(|| {
-                let mut other_logins = session
-                    .cluster
-                    .servers()
-                    .iter()
-                    .filter(|node| !nodes.contains(&node.number()))
-                    .filter_map(Server::login);
-                if refusal == Refusal::NoSuchUser
-                    && other_logins
-                        .any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name))
-                {
+                if is_accepted_elsewhere && refusal == Refusal::NoSuchUser {
                     return Some(SYNC_USER.to_owned());
                 }
                 let may_log_in = users.iter().flatten().filter(|user| session.logins.include(user.user_type));

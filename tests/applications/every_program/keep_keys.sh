@@ -74,5 +74,5 @@ cmp same-old.key ../first.key
 # On any other cluster, another private key is neither replaced nor copied.
 cp "$rsa" key.pem
 touch -d yesterday key.pem
-expect 1 'holds another private key' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
+expect 1 'a private key that would be lost' 'unset CLOUDHSM_CLUSTER_DIR; kmu exSymKey -k 9 -w 6 -out key.pem'
 cmp "$rsa" key.pem

@@ -33,7 +33,12 @@ fn a_user_is_not_called_absent_while_a_server_could_not_be_asked() {
         hsmd stop prod/hsm1
         cloudhsm_mgmt_util prod --allow-unreachable -c 'loginHSM CO admin officer123' -c 'findAllKeys dave 0' > stdout || :
         grep 'server 1 could not be asked' stdout
-        fails grep \"There is no user\\|doesn't exist\" stdout",
+        fails grep \"There is no user\\|doesn't exist\" stdout
+        hsmd start prod/hsm1; kmu genSymKey -t 31 -s 32 -l key; hsmd stop prod/hsm1
+        configure-cli --config prod/cloudhsm-pkcs11.cfg --disable-key-availability-check
+        ends 1 'Cannot tell whether' cli key share --filter attr.label=key --username dave --role crypto-user
+        ends 1 'Cannot tell whether' cli key generate-symmetric aes --label new --key-length-bytes 32 \
+            --share-crypto-users dave",
     );
 }
 
@@ -45,6 +50,8 @@ fn a_password_that_one_hsm_has_missed_locks_nobody_out() {
         r#"co 'server 1' 'changePswd CU alice earlier12'
         ends 1 'server 1([^)]*) has another password.*user change-password' cli key list
         fails grep 'Wrong password' output
+        co 'server 1' 'changePswd CU carol earlier12'
+        ends 1 'have missed a change.*changePswd' key_mgmt_util prod singlecmd loginHSM -u CU -s carol -p crypto12
         CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=bob:wrong123 ends 1 'Wrong password' cloudhsm-cli --config prod key list
 
         # The application retries, and goes on without a restart once the advised command has run.

@@ -29,6 +29,9 @@ fn a_source_whose_hsms_differ_is_refused_but_can_be_repaired() {
 
         co 'server 1' 'changePswd CU bob retired12'
         ends 1 'inconsistent across the cluster' user dr --replace
+        hsmd stop prod/hsm1
+        ends 1 'Nothing was changed, as not every HSM answers' user dr --replace
+        hsmd start prod/hsm1
         user prod; user dr"#;
     on_lasting_cluster(2, &format!("{CLONED}\n{script}"));
 }

@@ -29,6 +29,10 @@ fn a_stopped_copy_does_not_lead_to_its_original() {
     needs!("pkcs11-tool");
     let script = "cp -a prod/. copy
         refused copy
+        fails cloudhsm_mgmt_util prod copy -c listUsers
+        # A member's directory may lie elsewhere, as on another host.
+        cp -a copy part; rm -r part/hsm1
+        refused part
         ln -s copy link
         hsmd stop prod; hsmd start copy
         works copy; works link

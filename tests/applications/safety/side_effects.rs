@@ -97,15 +97,19 @@ fn no_output_replaces_another_private_key() {
         r#"kmu genSymKey -t 31 -s 32 -l wrapping; kmu genECCKeyPair -i 2 -l pair; kmu genSymKey -t 31 -s 32 -l data
         openssl pkey -in "$PROJECT/tests/keys/rsa-2048.pem" -out rsa.pem; openssl ecparam -name prime256v1 -genkey -noout -out ec.pem
         openssl pkey -in ec.pem -outform DER -out der; openssl pkey -in ec.pem -aes128 -passout pass:secret -out encrypted
+        openssl pkcs8 -topk8 -in ec.pem -outform DER -passout pass:secret -out encrypted.der
+        openssl pkcs12 -export -nocerts -inkey ec.pem -passout pass:secret -out archive.p12
+        for file in encrypted.der archive.p12; do ends 1 'would be lost' kmu exportPubKey -k 7 -out $file; done
+        openssl ec -in ec.pem -no_public -out bare.pem; openssl ec -in ec.pem -conv_form compressed -out compressed.pem
         for file in rsa.pem ec.pem der encrypted; do
             cp $file before
             for command in 'cli key generate-file --encoding reference-pem --filter key-reference=8 --path' \
                 'cli key generate-file --encoding pem --filter key-reference=7 --path' 'kmu exportPubKey -k 7 -out' \
                 'kmu getCaviumPrivKey -k 8 -out' 'kmu exportPrivateKey -k 8 -w 6 -out' 'kmu exSymKey -k 9 -w 6 -out' \
                 'kmu wrapKey -k 8 -w 6 -out' 'kmu sign -f before -k 8 -m 17 -out' 'kmu getAttribute -o 8 -a 3 -out'; do
-                ends 1 'holds another private key' $command $file
+                ends 1 'a private key that would be lost' $command $file
             done
-            ends 1 'holds another private key' cu "getKeyInfo 8 $file"
+            ends 1 'a private key that would be lost' cu "getKeyInfo 8 $file"
             cmp before $file
         done
 
@@ -116,6 +120,10 @@ fn no_output_replaces_another_private_key() {
             ends 0 "has key handle: $handle" kmu IsValidKeyHandlefile -f $key.pem
             kmu getCaviumPrivKey -k 8 -out $key.pem
             kmu exportPubKey -k 7 -out $key.pem
+        done
+        for file in bare.pem compressed.pem; do
+            ends 1 'would be lost' kmu getCaviumPrivKey -k 8 -out $file
+            kmu getCaviumPrivKey -k $handle -out $file
         done
         [ "$(echo rsa* ec*)" = 'rsa.pem ec.pem' ]"#,
     );

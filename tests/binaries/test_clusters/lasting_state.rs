@@ -45,6 +45,11 @@ fn under_exec_no_installed_file_leads_outside_the_test_cluster() {
             true,
         ),
         ("unset CLOUDHSM_CONFIG_FILENAME CLOUDHSM_PIN; cloudhsm-cli user list", true),
+        (
+            "CLOUDHSM_CONSOLE_CONFIG=/opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; \
+             cloudhsm_mgmt_util $CLOUDHSM_CONSOLE_CONFIG -c listUsers",
+            true,
+        ),
         ("cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
         ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\" singlecmd listUsers", false),
         ("key_mgmt_util --dev 1 singlecmd listUsers", false),

@@ -3,14 +3,17 @@
 //! TLS cannot do that, because a clone has its source's certificate. A clone has its own cluster ID, but a copy of a
 //! cluster's directory even has its original's. So an HSM on this host must also run from the right directory.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
+use std::io::ErrorKind;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream, UdpSocket};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::Deserialize;
 
 use super::{Dial, OpenOutcome};
 use files::config::{self, Home};
-use files::layout::{CLONE_DIRECTORY, SETTINGS, present_hsm_directories};
+use files::layout::{CLONE_DIRECTORY, CONTROL_SOCKET, SETTINGS, present_hsm_directories};
 use files::{FileId, limit, read_regular_text, shell_argument};
 use protocol::device::Member;
 use wire::cluster_name::{cluster_id, read_cluster_name};
@@ -61,21 +64,32 @@ impl Dial {
     /// without being that member. A directory that this user cannot read gives no evidence.
     fn takes_place_of_member(&self, hsms: &[PathBuf], link: &mut Link) -> bool {
         let Some(peer) = link.peer() else { return false };
-        let settings: Vec<_> = hsms.iter().filter_map(|hsm| read_addresses(hsm)).collect();
-        if settings.iter().any(|hsm| covers(hsm.listen, peer)) && is_local(peer.ip()) {
+        let settings: Vec<_> = hsms.iter().filter_map(|hsm| Some((hsm, read_addresses(hsm)?))).collect();
+        if settings.iter().any(|(_, addresses)| covers(addresses.listen, peer)) && is_local(peer.ip()) {
             return true;
         }
 
-        // The member runs on another host, or its directory lies elsewhere. Only its cluster can be compared then.
+        // The member runs on another host, or its directory lies elsewhere. Only its cluster can be compared then. A
+        // copy has its original's ID, but is betrayed by a stopped member whose address answers.
         let is_dialed = |member: &Member| {
             self.is_at(member) || (member.hostname == peer.ip().to_string() && member.port == peer.port())
         };
         let ids: Vec<_> =
             hsms.iter().filter_map(|hsm| Some(cluster_id(&read_cluster_name(hsm).ok()?))).collect();
-        settings.iter().flat_map(|hsm| &hsm.members).any(is_dialed)
-            && !ids.is_empty()
-            && !ids.contains(&link.cluster_id())
+        let is_other_cluster = !ids.is_empty() && !ids.contains(&link.cluster_id());
+        settings.iter().flat_map(|(_, addresses)| &addresses.members).any(is_dialed)
+            && (is_other_cluster
+                || settings.iter().any(|(hsm, addresses)| is_displaced(hsm, addresses.listen)))
     }
+}
+
+/// Returns whether the HSM of a directory is stopped, while another program listens on its address.
+fn is_displaced(hsm: &Path, listen: SocketAddr) -> bool {
+    /// An address of this host accepts or refuses a connection at once.
+    const TIMEOUT: Duration = Duration::from_millis(100);
+    let is_stopped = UnixStream::connect(hsm.join(CONTROL_SOCKET))
+        .is_err_and(|error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused));
+    is_stopped && is_local(listen.ip()) && TcpStream::connect_timeout(&listen, TIMEOUT).is_ok()
 }
 
 /// Returns whether a listener on `listen` gets the connections to an address of this host. For example, a listener on

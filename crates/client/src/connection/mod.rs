@@ -114,6 +114,12 @@ impl Connection {
         Missed(others.map(|number| (self.name(number), self.absence_error(number))).collect())
     }
 
+    /// Returns the members that requests do not reach at present, with the reasons.
+    #[must_use]
+    pub fn unreached(&self) -> Missed {
+        self.missed_besides(&self.ready_members())
+    }
+
     /// Returns the cluster's type, which is known once an HSM has responded.
     #[must_use]
     pub fn cluster_type(&self) -> protocol::ClusterType {
@@ -281,7 +287,7 @@ impl Connection {
     /// missed a copy of the key, so this returns an error with that cause. Otherwise it returns `error`.
     fn descriptor_error_or(&self, error: Error) -> Error {
         if self.members().iter().any(|number| self.without_descriptor.contains_key(number)) {
-            return Error::Unreachable(self.missed_besides(&self.ready_members()));
+            return Error::Unreachable(self.unreached());
         }
         error
     }

@@ -196,11 +196,14 @@ impl Config {
     }
 
     /// Returns whether the entry at `index` is enabled, and has the address of an earlier enabled entry. A duplicate is
-    /// skipped, because two connections to one HSM would apply each change twice.
+    /// skipped, because two connections to one HSM would apply each change twice. Entries from the directories of two
+    /// clusters are no duplicates, although only one of them can be right. The connection then refuses the other.
     fn is_duplicate(&self, index: usize) -> bool {
         let Some((earlier, [server, ..])) = self.servers.split_at_checked(index) else { return false };
         let mut enabled = earlier.iter().filter(|other| other.is_enabled());
-        server.is_enabled() && enabled.any(|other| other.is_at(&server.hostname, server.port))
+        let have_two_homes = |other: &ServerConfig| matches!((&other.home, &server.home), (Some(Home::Directory(one)), Some(Home::Directory(other))) if one != other);
+        server.is_enabled()
+            && enabled.any(|other| other.is_at(&server.hostname, server.port) && !have_two_homes(other))
     }
 
     fn parse(lenient: &mut Lenient<'_>) -> Result<Self, String> {

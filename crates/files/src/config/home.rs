@@ -6,7 +6,7 @@
 use std::env;
 use std::path::{self, Path, PathBuf};
 
-use crate::layout::{CLUSTER_VARIABLE, present_hsm_directories};
+use crate::layout::{CLUSTER_VARIABLE, REPORT_FILE, present_hsm_directories};
 
 /// The directory of the files that AWS's tools read by default.
 const INSTALLED: &str = "/opt/cloudhsm/etc";
@@ -37,13 +37,12 @@ impl Home {
 
 /// Returns the directory of the test cluster, if this program runs under `hsmd exec`.
 ///
-/// A user may have set either variable for a lasting cluster. So the variables count only if the console's
-/// configuration lies in the cluster's directory, as `hsmd exec` arranges it.
+/// A user may have set the variable for a lasting cluster. So it counts only if the directory has the file that `hsmd
+/// exec` creates.
 #[must_use]
 pub fn exec_directory() -> Option<PathBuf> {
-    let resolved = |variable| Path::new(&env::var_os(variable)?).canonicalize().ok();
-    let directory = resolved(CLUSTER_VARIABLE)?;
-    (resolved("CLOUDHSM_CONSOLE_CONFIG")?.parent() == Some(&directory)).then_some(directory)
+    let directory = Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()?;
+    directory.join(REPORT_FILE).exists().then_some(directory)
 }
 
 fn is_installed(directory: &Path) -> bool {

@@ -27,9 +27,7 @@ use zeroize::Zeroizing;
 
 use crate::storage::file_system;
 use files::FileId;
-
-/// The file name of the socket.
-const FILE_NAME: &str = "control.sock";
+use files::layout::CONTROL_SOCKET;
 
 /// The maximum length of a socket's path on macOS, in bytes. Linux allows four more.
 const MAX_PATH: usize = 103;
@@ -64,7 +62,7 @@ impl Socket {
     /// Listens in a directory that this process has locked. The lock proves that an existing socket file is
     /// left over from a process that was killed, so it is safe to replace that file.
     pub fn listen(directory: &Path) -> io::Result<Self> {
-        let path = directory.join(FILE_NAME);
+        let path = directory.join(CONTROL_SOCKET);
         // Loses nothing: the socket of a killed process holds no data.
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -211,23 +209,23 @@ fn with_socket_path<T>(
     open_socket: impl FnOnce(PathBuf) -> io::Result<T>,
 ) -> io::Result<T> {
     if has_room_for_socket(directory) {
-        return open_socket(directory.join(FILE_NAME));
+        return open_socket(directory.join(CONTROL_SOCKET));
     }
     if let Some(link) =
         temporary_link(directory).ok().filter(|link| has_room_for_socket(link) && link.is_dir())
     {
-        return open_socket(link.join(FILE_NAME));
+        return open_socket(link.join(CONTROL_SOCKET));
     }
 
     // The directory for temporary files may be read-only, forbid links, or have a long path itself. On Linux, fall back
     // on the link that `/proc` has for each open file.
     let open_directory = File::open(directory)?;
     let link = PathBuf::from(format!("/proc/self/fd/{}", open_directory.as_raw_fd()));
-    open_socket(if link.exists() { &link } else { directory }.join(FILE_NAME))
+    open_socket(if link.exists() { &link } else { directory }.join(CONTROL_SOCKET))
 }
 
 fn has_room_for_socket(directory: &Path) -> bool {
-    directory.join(FILE_NAME).as_os_str().len() <= MAX_PATH
+    directory.join(CONTROL_SOCKET).as_os_str().len() <= MAX_PATH
 }
 
 /// Creates a symbolic link to a directory. Dropping the result removes the link.
@@ -256,7 +254,9 @@ mod tests {
     use std::fs;
     use std::os::unix::net::UnixListener;
 
-    use super::{Errno, FILE_NAME, explain_bind_error, has_room_for_socket, is_served, with_socket_path};
+    use super::{
+        CONTROL_SOCKET, Errno, explain_bind_error, has_room_for_socket, is_served, with_socket_path,
+    };
 
     #[test]
     fn a_socket_with_a_path_too_long_for_macos_needs_no_proc_and_leaves_no_link() {
@@ -271,7 +271,7 @@ mod tests {
         // If even a temporary directory's path is too long, only `/proc` can help.
         assert_eq!(path.starts_with("/proc"), !has_room_for_socket(temporary.path()), "{path:?}");
         assert!(path.starts_with("/proc") || !path.parent().unwrap().is_symlink());
-        assert!(directory.join(FILE_NAME).exists() && is_served(&directory).unwrap());
+        assert!(directory.join(CONTROL_SOCKET).exists() && is_served(&directory).unwrap());
     }
 
     #[test]

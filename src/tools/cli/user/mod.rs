@@ -223,7 +223,7 @@ impl Delete {
             format_needing_keys(session.wait(async |cluster| cluster.read_uncounted(list).await), reference);
         CliError(format!(
             "Without this user, too few users could approve for {keys}. Each owner first shares the key with another \
-             crypto-user; --abandon-keys loses these keys for good instead"
+             crypto-user; --abandon-keys gives up those approvals for good instead"
         ))
     }
 }

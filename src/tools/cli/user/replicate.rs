@@ -12,6 +12,7 @@ use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm, conflict_policy}
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
+use client::{Coverage, Error};
 use protocol::Refusal;
 use protocol::compare::UserDetails;
 use protocol::masked::{ExtractUser, InsertUser};
@@ -59,6 +60,10 @@ impl Replicate {
         let user_type = self.user.role.user_type();
         let originals = source_users.details(user_type, &self.user.username);
         self.check_consistent(&found, &originals)?;
+        // An HSM that has not responded may be the only one that has the user's latest password.
+        if self.is_to_another_cluster() && session.coverage == Coverage::All && !missed.0.is_empty() {
+            return Err(Error::NotStarted(missed).into());
+        }
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
@@ -72,6 +77,11 @@ impl Replicate {
 
         let user = list::users(session)?.into_iter().find(|user| user.is(&self.user));
         success(Replicated { user, message: "Successfully replicated user" })
+    }
+
+    /// The source may also be the destination. That is a way to repair a user whose credentials differ.
+    fn is_to_another_cluster(&self) -> bool {
+        self.source_cluster_id != self.destination_cluster_id
     }
 
     /// Fails if the source's HSMs disagree about the user, because the copy would come from an arbitrary one of them.
@@ -88,9 +98,7 @@ impl Replicate {
         let may_differ = details.len() < found.len()
             || details.values().any(|one| details.values().any(|other| differ(one, other)));
 
-        // The source may also be the destination. That is a way to repair a user whose credentials differ.
-        let is_to_another_cluster = self.source_cluster_id != self.destination_cluster_id;
-        if found.values().any(Option::is_none) || (may_differ && is_to_another_cluster) {
+        if found.values().any(Option::is_none) || (may_differ && self.is_to_another_cluster()) {
             return Err(CliError::new("Specified user is inconsistent across the cluster"));
         }
         Ok(())

@@ -21,6 +21,9 @@ const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack a share\n\
 /// Only a user who has a key on a server can approve there, so an approval in global mode fails if the shares differ.
 const APPROVE_SEPARATELY: &str =
     "Before each command, get its approval in server mode, on the servers that have its shares";
+
+/// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
+/// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
 /// which do not name both a key and users, or if one of those requests fails.
 pub(super) fn diagnose(
     session: &mut Session<'_>,
@@ -81,7 +84,7 @@ pub(super) fn for_needed_user(
     let keys = format_needing_keys(replies, |handle| handle.to_string());
     Some(format!(
         "Without {}, too few users could approve for {keys}\n\
-         Each owner first shares the key with another CU. To lose these keys for good instead: {} -abandonKeys",
+         Each owner first shares the key with another CU. To give up those approvals for good instead: {} -abandonKeys",
         shown(name),
         failed.line_for_user(user_type, name)
     ))

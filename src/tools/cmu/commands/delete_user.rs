@@ -20,7 +20,7 @@ change.
 
 A CU who owns keys cannot be deleted. Nor can a CU without whom a key would have fewer users than its M value: the
 key's owner must first share it with another CU. With -abandonKeys after the name, that CU is deleted anyway, and
-nobody can ever approve an operation with those keys.",
+nobody can ever approve an operation that needs that M value.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |args| {
