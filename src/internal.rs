@@ -11,7 +11,10 @@ pub mod programs {
 }
 
 pub mod ui {
-    pub use crate::ui::{Completion, Console, EchoedBy, Input, Script};
+    pub use crate::ui::{
+        Audience, Completion, ConsoleInput, ConsoleOutput, EchoedBy, Event, Input, InputStatus, Message,
+        Place, Progress, Question, Reply, Script,
+    };
 }
 
 pub mod signing {

@@ -1,7 +1,9 @@
 //! Transcripts and Markdown pages. The input is the expected text, a NUL, and the actual output.
 
+use std::cell::RefCell;
+
 use cloudhsm::internal::transcript::{Player, Stage, markdown, with_wildcards};
-use cloudhsm::internal::ui::{Console, Input};
+use cloudhsm::internal::ui::{ConsoleInput, Input, Question};
 
 /// Longer than any transcript of the tests, in bytes.
 const MAX: usize = 4096;
@@ -30,19 +32,19 @@ pub(crate) fn run(bytes: &[u8]) {
 /// Plays a session in which every command asks for a confirmation and for a password. Checks that all input comes from
 /// the transcript, and that the session ends.
 pub(crate) fn play(transcript: &str) {
-    let mut player = Player::new(transcript, NullStage);
-    player.read_comments();
+    let mut player = &RefCell::new(Player::new(transcript, NullStage));
+    player.borrow_mut().read_comments();
     loop {
         // Each command uses up a line, so the session ends. The other prompts need not use up a line: the player
         // cancels a prompt that the transcript does not answer.
-        let lines_left = player.rest().len();
-        if has_ended(player.line("aws-cloudhsm>"), transcript) {
+        let lines_left = player.borrow().rest().len();
+        if has_ended(player.ask("aws-cloudhsm>", Question::BARE_COMMAND), transcript) {
             return;
         }
-        assert!(player.rest().len() < lines_left, "a command has used up no line of the transcript");
+        assert!(player.borrow().rest().len() < lines_left, "a command has used up no line of the transcript");
 
         for prompt in ["Do you want to continue(y/n)?", "Enter password: "] {
-            if has_ended(player.answer(prompt), transcript) {
+            if has_ended(player.ask(prompt, Question::Text), transcript) {
                 return;
             }
         }

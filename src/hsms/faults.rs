@@ -63,7 +63,7 @@ impl StandingFaults {
     /// Takes note of the faults that a program has injected or ended.
     pub(crate) fn update_from(&mut self, clusters: &Clusters) {
         match &clusters.directory {
-            Some(directory) if clusters.is_lasting() => self.directory.clone_from(directory),
+            Some(directory) if clusters.kind.is_lasting() => self.directory.clone_from(directory),
             Some(_) | None => return,
         }
 
@@ -157,7 +157,7 @@ impl Clusters {
             fault,
             is_watched.then_some(id),
             |loss| {
-                if self.is_lasting() {
+                if self.kind.is_lasting() {
                     ui::report(&ui::make_safe_for_expect(&format!("warning: {loss}")));
                 }
             },

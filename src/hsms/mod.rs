@@ -11,6 +11,7 @@
 pub(crate) mod dev;
 mod error;
 mod faults;
+mod kind;
 pub(crate) mod next;
 mod programs;
 mod sharing;
@@ -23,7 +24,7 @@ use std::sync::Arc;
 use tempfile::TempDir;
 
 use client::cluster::Dial;
-use dev::{DevCluster, DevError, TypeArguments, temporary_directory, temporary_parent};
+use dev::{DevCluster, DevError, TypeArguments, temporary_directory};
 use files::Protection;
 use files::layout::CLONE_DIRECTORY;
 use hsm::{Choice, Hsm};
@@ -33,11 +34,13 @@ use hsmd::provisioning::backup::Backup;
 
 pub(crate) use error::ClustersError;
 pub(crate) use faults::{StandingFaults, Unused};
+pub(crate) use kind::{ClusterKind, Lifetime};
 pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 pub use start::{ClusterPlan, Storage};
 
 /// The cluster that sessions connect to, and its optional clone.
 pub(crate) struct Clusters {
+    pub(crate) kind: ClusterKind,
     /// How to connect to each HSM of the original cluster, which excludes the clone.
     pub(crate) dials: Vec<Dial>,
     /// The development cluster, or `None` if the HSMs come from a configuration file.
@@ -90,9 +93,11 @@ impl Site {
 }
 
 impl Clusters {
-    /// Stands for HSMs that are already running, and are not a test cluster.
+    /// Stands for HSMs that are already running, and accept no directives.
     pub(crate) fn existing(dials: Vec<Dial>) -> Self {
+        let lifetime = if start::are_of_exec(&dials) { Lifetime::Exec } else { Lifetime::Lasting };
         Self {
+            kind: ClusterKind { lifetime, accepts_directives: false },
             dials,
             dev: None,
             clone: OnceCell::new(),
@@ -114,22 +119,6 @@ impl Clusters {
         self.dev.as_ref()
     }
 
-    /// Returns whether the HSMs are those of a configuration, which keep their keys from run to run.
-    pub(crate) fn is_configured(&self) -> bool {
-        self.dev.is_none() && !self.dials.is_empty()
-    }
-
-    /// Returns whether the HSMs are those of `hsmd exec`, whose keys are gone when that run ends.
-    pub(crate) fn is_temporary(&self) -> bool {
-        self.directory.as_deref().and_then(temporary_parent).is_some()
-    }
-
-    /// Returns whether the cluster may have real users and keys, because it is not that of `--dev`, `--dev-dir` or
-    /// `hsmd exec`.
-    pub(crate) fn is_lasting(&self) -> bool {
-        self.dev.is_none() && !self.is_temporary()
-    }
-
     /// Returns the number of HSMs in the clone, if there is one.
     #[must_use]
     pub(crate) fn clone_size(&self) -> Option<usize> {
@@ -143,15 +132,8 @@ impl Clusters {
         }
     }
 
-    /// Returns whether directives may set up the cluster and inject faults. That holds for a test cluster, but also for
-    /// a lasting cluster that `CLOUDHSM_CLUSTER_DIR` names, so it does not mean that nothing can be lost.
-    #[must_use]
-    pub(crate) fn supports_directives(&self) -> bool {
-        !self.injectors.borrow().is_empty()
-    }
-
     pub(crate) fn require_directives(&self) -> Result<(), ClustersError> {
-        if self.supports_directives() { Ok(()) } else { Err(ClustersError::NotDevelopment) }
+        if self.kind.accepts_directives { Ok(()) } else { Err(ClustersError::NotDevelopment) }
     }
 
     /// Checks that the development cluster has the size and type that a `#! cluster` directive states. HSMs from a

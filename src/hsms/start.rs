@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent};
-use super::{Clusters, ClustersError};
+use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent, temporary_sockets};
+use super::{ClusterKind, Clusters, ClustersError, Lifetime};
 use client::cluster::Dial;
 use files::Protection;
-use files::layout::CLUSTER_VARIABLE;
+use files::layout::{CLONE_DIRECTORY, CLUSTER_VARIABLE};
 use hsmd::engine::Violations;
 use hsmd::faults::Injector;
 
@@ -62,6 +62,10 @@ impl Clusters {
         // Directives need an injector of faults for every server of the configuration.
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= clusters.dials.len()) {
             clusters.injectors = injectors.into();
+            clusters.kind = ClusterKind {
+                lifetime: lifetime_in(directory.as_deref(), Lifetime::Lasting),
+                accepts_directives: true,
+            };
             clusters.directory = directory;
         }
         clusters
@@ -113,10 +117,32 @@ impl Clusters {
             }
         }
 
+        let unless_exec = if clusters.directory.is_some() { Lifetime::DevDir } else { Lifetime::Program };
+        clusters.kind = ClusterKind {
+            lifetime: lifetime_in(clusters.directory.as_deref(), unless_exec),
+            accepts_directives: true,
+        };
         dev.set_numbering(&clusters.numbering());
         clusters.dev = Some(dev);
         Ok(clusters)
     }
+}
+
+/// Returns [`Lifetime::Exec`] if the directory is that of `hsmd exec`, which `--dev-dir` may name, too.
+fn lifetime_in(directory: Option<&Path>, otherwise: Lifetime) -> Lifetime {
+    if directory.and_then(temporary_parent).is_some() { Lifetime::Exec } else { otherwise }
+}
+
+/// Returns whether these are the HSMs of the `hsmd exec` under which this program runs, or of their clone. A script may
+/// have installed or copied their configuration.
+pub(super) fn are_of_exec(dials: &[Dial]) -> bool {
+    let Some(directory) = test_directory() else { return false };
+    let sockets = [directory.join(CLONE_DIRECTORY), directory]
+        .map(|it| temporary_sockets(&it).unwrap_or_default())
+        .concat();
+    let is_of_exec =
+        |dial: &Dial| sockets.iter().any(|it| it.port() == dial.port && it.ip().to_string() == dial.hostname);
+    !dials.is_empty() && dials.iter().all(is_of_exec)
 }
 
 /// Raises the limit on open files. The HSMs run in this process, so both ends of each connection count, and the 256

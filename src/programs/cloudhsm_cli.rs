@@ -15,10 +15,11 @@ use super::config_argument;
 use super::error::{ProgramError, exit};
 use super::generate::{Artifact, ManualSection, generate};
 use super::options::{DevArguments, with_bare_dev, with_env};
+use crate::hsms::Lifetime;
 use crate::runner::sessions::Program;
 use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession, code};
 use crate::tools::Tool;
-use crate::tools::cli::{Command, PASSWORD_OPTIONS, Session, language, leading_dash_tip, with_successor};
+use crate::tools::cli::{Command, PASSWORD_OPTIONS, Session, leading_dash_tip, with_successor};
 use crate::tools::grammar::CompletionData;
 use crate::tools::outcome::Outcome;
 use crate::translate::proof::SCRATCH;
@@ -137,11 +138,7 @@ fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
 fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
     let interrupt = Interrupt::default();
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
-    let mut console = open(&arguments, &interrupt)?;
-    if let Some(mode) = arguments.terminal.terminal {
-        console.set_mode(mode);
-    }
-    console.expect_pastes(Tool::Cli.is_pasted_command());
+    let console = open(&arguments, &interrupt)?;
 
     let mut runner = runner(&arguments)?;
     runner.environment.cluster_id = arguments.cluster_id;
@@ -173,9 +170,14 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
 /// Opens the console. Only an interactive session at a terminal prints its prompts to standard output. A piped session
 /// prints none, and a single command prints them to standard error.
 fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
-    let language = language();
+    let language = Tool::Cli.language(&CompletionData::default());
     match (matches!(arguments.mode, Some(Mode::Interactive)), ui::is_at_terminal()) {
-        (true, true) => ui::open(language, interrupt, arguments.terminal.history(PROGRAM).as_deref()),
+        (true, true) => ui::open(
+            language,
+            interrupt,
+            arguments.terminal.history(PROGRAM).as_deref(),
+            arguments.terminal.terminal,
+        ),
         (true, false) => ui::open_split(language.redact, interrupt, io::sink()),
         (false, _) => ui::open_split(language.redact, interrupt, ui::Stream::Error),
     }
@@ -202,6 +204,10 @@ fn runner(arguments: &Arguments) -> Result<Runner, ProgramError> {
         config.clusters().map(id_and_settings).collect::<Result<_, ProgramError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
     let mut runner = Runner::configured(&path, dials);
+    // The first cluster may be that of `hsmd exec`, but commands can name another.
+    if clusters.len() > 1 && !runner.clusters.kind.accepts_directives {
+        runner.clusters.kind.lifetime = Lifetime::Lasting;
+    }
     runner.environment.clusters = clusters;
     // A configured port 2223 is replaced with 2225. If a cluster with that port is unreachable, the advice says so.
     for cluster in config.clusters().filter(|cluster| cluster.has_port_2223()) {
@@ -217,7 +223,7 @@ fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -
     let _span =
         tracing::debug_span!("command", name = %crate::tools::cli::command_name(&matches())).entered();
 
-    session.begin_command();
+    session.console.notify(ui::Event::CommandBegins);
     let outcome = match session.log_in_for(&command, None) {
         Ok(()) => session.run_command(None, command),
         Err(failure) => session.fail(failure),

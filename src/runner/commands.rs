@@ -1,93 +1,135 @@
-//! The read-eval-print loop of all three tools: `cloudhsm_mgmt_util`, `key_mgmt_util` and `cloudhsm-cli`.
+//! The one loop that reads and runs commands, for all three tools and for every source: a terminal, a pipe, a file, a
+//! set-up, a transcript and the translator's proof.
 
-use clap::ValueEnum;
+use std::ops::ControlFlow;
 
-use super::SessionStatus;
+use super::stop::{Decision, OnError, Policy, Trouble};
+use super::{Guard, SessionStatus};
 use crate::tools::advice::tilde_hint;
 use crate::tools::outcome::{CommandResult, Outcome};
-use crate::tools::{Session, redact_for_any_tool};
-use crate::ui::{Console, Input};
+use crate::tools::{Bearing, Session, Step, Tool, redact_for_any_tool};
+use crate::ui::{Console, Event, Input, Progress, StandardInput, redact_every_word};
 
-/// Whether a failed command ends the session.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-#[expect(missing_docs, reason = "clap would show it in --help")]
-pub enum OnError {
-    Stop,
-    Continue,
+/// How [`run_commands`] has ended.
+pub(crate) struct Finished {
+    /// The status of the worst command.
+    pub(crate) status: SessionStatus,
+    pub(crate) cause: EndCause,
 }
 
-impl OnError {
-    /// Returns whether a command with this outcome ends its session, and keeps later sessions from running.
-    pub(crate) fn stops_after(self, outcome: Outcome) -> bool {
-        self == Self::Stop && outcome.is_failure()
-    }
+/// The reason why no further command runs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EndCause {
+    /// The input has ended, or the observer has seen enough.
+    Input,
+    Quit,
+    /// A command has failed under `--on-error stop`.
+    Failure,
 }
 
-/// An event that [`run_observed`] reports.
-pub(crate) enum Event {
-    /// A line has run.
-    Ran(CommandResult),
-    /// No command follows, and the tool is about to disconnect.
-    Ending,
-}
-
-/// Runs commands until one ends the session or the input ends, then disconnects.
-pub fn run(shell: &mut (impl Session + ?Sized), on_error: OnError) -> SessionStatus {
-    run_observed(shell, on_error, drop)
-}
-
-/// Runs commands as [`run`] does, and passes the result of each to `observe`.
-pub(crate) fn run_observed(
-    shell: &mut (impl Session + ?Sized),
+/// Runs all commands of a session on a throw-away cluster, passes each result to `observe`, and disconnects.
+pub fn run(
+    session: &mut dyn Session,
     on_error: OnError,
-    mut observe: impl FnMut(Event),
+    mut observe: impl FnMut(CommandResult),
 ) -> SessionStatus {
-    let status = run_commands(shell, on_error, |result| observe(Event::Ran(result)));
-    observe(Event::Ending);
-    shell.say_goodbye();
-    status.with_state_of(shell.console())
+    let guard = Guard::new(Policy { given: Some(on_error), ..Policy::default() });
+    let finished = run_commands(session, &guard, |result| {
+        observe(result);
+        ControlFlow::Continue(())
+    });
+    session.say_goodbye();
+    finished.status.with_state_of(session.console())
 }
 
-/// Runs commands as [`run_observed`] does, but leaves the session open. Returns the status of the worst command.
+/// Runs commands as far as the guard allows, and passes each result to `observe`. The session stays open.
 pub(crate) fn run_commands(
-    shell: &mut (impl Session + ?Sized),
-    on_error: OnError,
-    mut on_result: impl FnMut(CommandResult),
-) -> SessionStatus {
-    if shell.console().reads_standard_input() {
+    session: &mut dyn Session,
+    guard: &Guard,
+    mut observe: impl FnMut(CommandResult) -> ControlFlow<()>,
+) -> Finished {
+    if session.console().status().standard_input != StandardInput::Free {
         // If standard input is a pipe, a command that read `/dev/stdin` as a file would consume the next commands.
         files::reserve_for_script("/dev/stdin");
     }
 
     let mut status = SessionStatus::AllDone;
-    while let Some(result) = next_result(shell) {
+    let cause = loop {
+        let Some(result) = read_and_run(session, guard) else { break EndCause::Input };
         let outcome = result.outcome;
-        on_result(result);
-        // A command that ends the session, such as `quit`, has no status. The session keeps its worst status.
-        let Some(command_status) = SessionStatus::after(outcome) else { break };
-        status = status.max(command_status);
-        if on_error.stops_after(outcome) {
-            if let Some(progress) = shell.console().progress() {
-                progress.stop_at_command();
+        let console = session.console();
+        if outcome.is_failure() {
+            console.notify(Event::Failed);
+            // A comparison that finds differences can stop a script, but has done what it was asked to do.
+            if outcome != Outcome::Different {
+                note_progress(console, Progress::fail_command);
             }
-            break;
         }
-    }
-    status
+
+        let flow = observe(result);
+        let Some(command_status) = SessionStatus::after(outcome) else { break EndCause::Quit };
+        status = status.max(command_status);
+        if outcome.is_failure() && guard.foresee(Trouble::LastCommand, Step::Read) == Decision::Stop {
+            note_progress(console, Progress::stop_at_command);
+            break EndCause::Failure;
+        }
+        if flow.is_break() {
+            break EndCause::Input;
+        }
+    };
+    Finished { status, cause }
 }
 
-/// Shows the prompt, reads a line and runs it. Returns the command's result, or `None` at the end of input.
-pub(crate) fn next_result(shell: &mut (impl Session + ?Sized)) -> Option<CommandResult> {
-    let outcome = read_and_run(shell)?;
-    if outcome.is_failure() {
-        // If the line was one of several pasted lines, the rest may rely on it, and must not run.
-        shell.console().drop_paste();
-        // A comparison that finds differences can stop a script, but has done what it was asked to do.
-        if let Some(progress) = shell.console().progress().filter(|_| outcome != Outcome::Different) {
-            progress.fail_command();
-        }
+/// Shows the prompt, reads a line and runs it. Returns `None` at the end of input.
+fn read_and_run(session: &mut dyn Session, guard: &Guard) -> Option<CommandResult> {
+    let input = session.read_line();
+    let status = session.console().status();
+    if status.is_attended {
+        guard.excuse_all();
     }
-    Some(shell.take_result(outcome))
+
+    let (result, line) = match input {
+        Input::Given(line) if line.trim_start().starts_with('#') => return Some(CommandResult::default()),
+        Input::Given(line) => (run_line(session, &line, guard)?, line),
+        Input::Interrupted => {
+            note_progress(session.console(), Progress::begin_command);
+            session.skip_line();
+            // Whoever abandons a line with Ctrl-C knows that it has not run.
+            let bearing =
+                status.rejected.map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), ""));
+            (CommandResult { outcome: Outcome::Failed, bearing, ..CommandResult::default() }, "…".to_owned())
+        }
+        Input::Ended => return None,
+    };
+    guard.note_result(&result, || session.console().place().ok_or_else(|| typed_name(&line)));
+    Some(result)
+}
+
+/// Runs a line, unless a signal has arrived while it was being read.
+fn run_line(session: &mut dyn Session, line: &str, guard: &Guard) -> Option<CommandResult> {
+    let console = session.console();
+    console.notify(Event::CommandBegins);
+    if console.status().signal.is_some() {
+        return None;
+    }
+    note_progress(console, Progress::begin_command);
+
+    let result = session.run_line(line, guard.restrictions());
+
+    let console = session.console();
+    // Unlike a Unix shell, the tools do not expand `~/`. If a failed command has an argument that begins with `~/`, a
+    // hint says so. Passwords are masked first, or else the hint could reveal how a password begins.
+    if result.outcome == Outcome::Failed
+        && line.contains('~')
+        && let Some(hint) = tilde_hint(redact_for_any_tool(line).split_whitespace().skip(1))
+    {
+        console.hint(hint);
+    }
+    console.notify(Event::CommandEnds);
+    if result.outcome == Outcome::Done && is_help(line) {
+        console.notify(Event::CommandsListed);
+    }
+    Some(result)
 }
 
 /// Returns whether the line is `help`, a prefix of `help`, or `?`. If such a line succeeds, it has listed the commands.
@@ -96,54 +138,15 @@ fn is_help(line: &str) -> bool {
     word == "?" || (!word.is_empty() && "help".starts_with(word))
 }
 
-fn read_and_run(shell: &mut (impl Session + ?Sized)) -> Option<Outcome> {
-    shell.begin();
-    // A line editor redraws only the prompt's last line, so any lines above it are printed as ordinary output.
-    let prompt = shell.prompt();
-    let last_line_start = prompt.rfind('\n').map_or(0, |newline| newline.saturating_add(1));
-    let (lines_above, prompt) = prompt.split_at(last_line_start);
-    shell.console().print(lines_above);
-    let state = shell.state();
-    shell.console().show_state(state);
-
-    match shell.read_line(prompt) {
-        Input::Given(line) if line.trim_start().starts_with('#') => Some(Outcome::Done),
-        Input::Given(line) => {
-            // `begin_command` and `end_command` tell the console where a command begins and ends.
-            shell.console().begin_command();
-            // If a signal arrived while the line was being read, the program is about to exit, so the line is not run.
-            if shell.console().ended_by().is_some() {
-                return None;
-            }
-
-            count_command(shell.console());
-            let outcome = shell.run_line(&line);
-            // Unlike a Unix shell, the tools do not expand `~/`. If a failed command has an argument that begins with
-            // `~/`, a hint says so. Passwords are masked first, or else the hint could reveal how a password begins.
-            if outcome == Outcome::Failed
-                && line.contains('~')
-                && let Some(hint) = tilde_hint(redact_for_any_tool(&line).split_whitespace().skip(1))
-            {
-                shell.console().hint(hint);
-            }
-            shell.console().end_command();
-            // On a test cluster, a terminal adds the directives, which begin with `#!`, to the list of commands.
-            if outcome == Outcome::Done && is_help(&line) {
-                shell.console().mention_directives();
-            }
-            Some(outcome)
-        }
-        Input::Interrupted => {
-            count_command(shell.console());
-            shell.skip_line();
-            Some(Outcome::Failed)
-        }
-        Input::Ended => None,
+/// Returns the words by which a refusal names a typed line. A line that is no command may be a password.
+fn typed_name(line: &str) -> String {
+    if Tool::intended(line).is_some() {
+        redact_for_any_tool(line.trim())
+    } else {
+        redact_every_word(line.trim())
     }
 }
 
-fn count_command(console: &dyn Console) {
-    if let Some(progress) = console.progress() {
-        progress.begin_command();
-    }
+fn note_progress(console: &dyn Console, note: fn(&Progress)) {
+    console.progress().into_iter().for_each(note);
 }

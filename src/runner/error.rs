@@ -27,13 +27,6 @@ pub enum RunnerError {
     OtherTool,
     #[error("a session is open; begin a new one with `#! tool` or `#! clone` on a line between two commands")]
     InSession,
-    /// On a lasting cluster, a script has a command between `quit` and the next session. The text is that command's
-    /// place.
-    #[error(
-        "no further session starts on a lasting cluster, because {0} stands below the end of a session, and did not \
-         run; move or remove that line"
-    )]
-    CommandLeftOut(String),
     #[error("there is no clone; `#! clone N` creates one")]
     NoClone,
     #[error("not a valid command of {0}: {1}")]

@@ -11,7 +11,7 @@ use super::session_setup::SessionSetup;
 use super::{Driver, Piped, Runner, RunnerError, SessionOptions, Target, TerminalArguments, ToolSession};
 use crate::tools::Tool;
 use crate::tools::grammar::CompletionData;
-use crate::ui::{self, CarryOver, Console, ModesGuard, NoEcho, Terminal, TerminalMode, Verbosity};
+use crate::ui::{self, CarryOver, ConsoleOutput, ModesGuard, NoEcho, Terminal, TerminalMode, Verbosity};
 
 /// A request for a prompt, in a program that has a terminal for it.
 pub(crate) struct Handover {
@@ -78,29 +78,26 @@ impl Handover {
         self.modes_guard.get_or_init(|| modes_guard);
         // Opening the terminal has replaced the script's signal handler. If the script has caught a signal before that,
         // show no prompt: the caller ends the program with that signal.
-        if session.shell().console().ended_by().is_some() {
+        if session.shell().console().status().signal.is_some() {
             session.shell().say_goodbye();
             return Ok(());
         }
         prepare_first_prompt(terminal, runner);
 
-        let piped = Piped::take_over(terminal, target, Rc::clone(runner));
-        let script_console = session.replace_console(terminal);
-        piped.run_commands(session.shell(), tool, options);
+        let piped = Piped::take_over(target, Rc::clone(runner));
+        // The session may outlive this function as far as its type says, so its console must, too.
+        let script_console = session.replace_console(Box::leak(Box::new(piped.attach(terminal))));
+        piped.run_commands(session.shell(), tool);
 
         // The closed session gives the terminal back, for the sessions that typed directives ask for.
         let terminal = session.replace_console(script_console);
-        if piped.resume_after_take_over(terminal) {
-            piped.run_sessions(
-                terminal,
-                SessionOptions::default(),
-                |terminal, runner, target, options| {
-                    setup.start(runner, target, terminal, options, |mut session| {
-                        on_started(&mut session);
-                        Ok(piped.run_commands(session.shell(), tool, options))
-                    })
-                },
-            )?;
+        if piped.resume_after_take_over() {
+            piped.run_sessions(terminal, |terminal, runner, target, options| {
+                setup.start(runner, target, terminal, options, |mut session| {
+                    on_started(&mut session);
+                    Ok(piped.run_commands(session.shell(), tool))
+                })
+            })?;
         }
         Ok(())
     }
@@ -114,12 +111,7 @@ impl Handover {
     ) -> Result<Terminal, RunnerError> {
         let history = self.arguments.history(tool.name());
         let interrupt = runner.environment.interrupt.clone();
-        let mut terminal = Terminal::open(tool.language(completion), interrupt, history.as_deref())?;
-        if let Some(mode) = self.arguments.terminal {
-            terminal.set_mode(mode);
-        }
-        terminal.expect_pastes(tool.is_pasted_command());
-        Ok(terminal)
+        Ok(Terminal::open(tool.language(completion), interrupt, history.as_deref(), self.arguments.terminal)?)
     }
 }
 

@@ -1,15 +1,18 @@
 //! Decides which line runs next, and in which session.
 //!
 //! Every session of the three tools is opened by a [`Runner`], whether its lines come from a terminal, a pipe, a file,
-//! a set-up or a transcript. `commands` has the loop that reads and runs the lines of one session.
+//! a set-up or a transcript. `commands` has the loop that reads and runs the lines of one session, and `stop` the rule
+//! that decides whether a line may run.
 //!
 //! A *directive* is a line that begins with `#!`, and is an instruction for the runner, not for the tool. It may start
 //! another session, inject a fault, or run a *set-up*, which is a list of commands that create users and keys.
 
 mod commands;
+mod directed;
 mod directive;
 mod error;
 mod file;
+mod guard;
 pub(crate) mod handover;
 mod help;
 mod options;
@@ -24,6 +27,7 @@ mod sign;
 mod start;
 pub(crate) mod startup_failure;
 mod status;
+mod stop;
 
 use std::cell::{Cell, RefCell};
 
@@ -31,11 +35,13 @@ use crate::hsms::Clusters;
 use crate::tools::Tool;
 use hsmd::faults::FaultSpec;
 
-pub(crate) use commands::{Event, next_result, run_commands, run_observed};
-pub use commands::{OnError, run};
+pub use commands::run;
+pub(crate) use commands::{EndCause, run_commands};
+pub(crate) use directed::{Directed, Director};
 pub(crate) use directive::{Directive, directive};
 pub(crate) use error::{DirectiveError, RunnerError};
 pub(crate) use file::{ShownFile, is_encoded};
+pub(crate) use guard::Guard;
 pub(crate) use help::{FAULTS, page as directive_help, summary as directive_summary};
 pub use options::SessionOptions;
 pub(crate) use options::{SessionArguments, TerminalArguments};
@@ -45,6 +51,8 @@ pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
 pub use start::Preparation;
 pub(crate) use status::{Operator, SessionStatus, code};
+pub use stop::OnError;
+pub(crate) use stop::{CheckMode, Decision, Policy, Trouble};
 
 /// Starts the sessions of a program or a file, and runs the directives between and within them.
 pub struct Runner {
@@ -54,6 +62,8 @@ pub struct Runner {
     tool: Cell<Option<Tool>>,
     pub(crate) environment: Environment,
     pub(crate) origins: Origins,
+    /// It protects nothing until the program or the file has given its policy.
+    pub(crate) guard: Guard,
     /// The options of the `#! options` directives so far.
     directive_options: Cell<SessionArguments>,
     /// Set once a person has taken over from the scripts, for which the command line's options were given.
@@ -65,14 +75,26 @@ pub struct Runner {
 impl Runner {
     fn new(clusters: Clusters, origins: Origins) -> Self {
         Self {
-            environment: Environment { is_lasting: clusters.is_lasting(), ..Environment::default() },
+            environment: Environment { is_lasting: clusters.kind.is_lasting(), ..Environment::default() },
             clusters,
             tool: Cell::default(),
             origins,
+            guard: Guard::default(),
             directive_options: Cell::default(),
             is_handed_over: Cell::default(),
             accounts: RefCell::default(),
             setup_file: Cell::default(),
+        }
+    }
+
+    /// Returns the policy of the cluster and the command line, for a script or for a file of `check`.
+    pub(crate) fn policy(&self, check: Option<CheckMode>) -> Policy {
+        let stated = self.directive_options.get().on_error;
+        Policy {
+            lifetime: self.clusters.kind.lifetime,
+            given: self.environment.arguments.on_error,
+            stated,
+            check,
         }
     }
 

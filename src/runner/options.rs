@@ -22,7 +22,6 @@ pub struct SessionOptions {
     /// Whether the operator answers the confirmation prompts, or `--yes` does.
     pub caution: Caution,
     pub on_refusal: OnRefusal,
-    pub on_error: OnError,
     pub unreachable: Unreachable,
     /// The timeouts.
     pub limits: Limits,
@@ -40,7 +39,7 @@ pub(crate) struct SessionArguments {
     #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..), hide_short_help = true)]
     timeout: Option<u32>,
 
-    /// Stop or continue after a failed command [default: continue]
+    /// Stop or continue after a failed command [default: continue, but delete nothing on a lasting cluster]
     #[arg(long, value_name = "HOW")]
     pub(crate) on_error: Option<OnError>,
 
@@ -74,7 +73,6 @@ impl Default for SessionOptions {
         Self {
             caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
-            on_error: OnError::Continue,
             unreachable: Unreachable::GiveUp,
             limits: Limits::default(),
         }
@@ -111,7 +109,6 @@ impl SessionArguments {
                 Some(RefusalAnswer::Abort) => OnRefusal::Abort,
                 Some(RefusalAnswer::Ignore) => OnRefusal::Ignore,
             },
-            on_error: self.on_error.unwrap_or(defaults.on_error),
             unreachable: if self.allow_unreachable { Unreachable::GoOn } else { defaults.unreachable },
             limits: match timeout {
                 Some(timeout) => {

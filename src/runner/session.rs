@@ -19,7 +19,7 @@ use tokio::runtime::Builder;
 use super::{Runner, RunnerError, SessionArguments, SessionOptions, startup_failure};
 use crate::hsms::Site;
 use crate::tools::cmu::Unreachable;
-use crate::tools::outcome::Outcome;
+use crate::tools::outcome::CommandResult;
 use crate::tools::{Session, Tool, cli, cmu, kmu};
 use crate::ui::{self, Console, ScriptDirectory};
 use client::cluster::{Cluster, Dial, Server};
@@ -118,6 +118,7 @@ impl Runner {
         work: impl FnOnce(Option<&mut dyn Session>) -> T,
     ) -> Result<T, RunnerError> {
         self.tool.set(Some(tool));
+        self.guard.begin_session();
         let result = self.sites().session((tool, site), console, options, pin, work);
         self.end_session();
         result
@@ -132,6 +133,7 @@ impl Runner {
         options: SessionOptions,
     ) -> Result<ToolSession<'a>, RunnerError> {
         self.tool.set(Some(tool));
+        self.guard.begin_session();
         self.sites().open((tool, site), console, options)
     }
 
@@ -168,12 +170,14 @@ impl Runner {
     pub(crate) fn end_scripts(&self) {
         self.is_handed_over.set(true);
         self.directive_options.update(SessionArguments::for_person);
+        self.guard.set_on_error(None, None);
         self.environment.directory.set(PathBuf::new());
     }
 
     /// Runs an `#! options` directive, whose options hold for all later sessions.
     pub(super) fn apply_options(&self, arguments: SessionArguments) {
         self.directive_options.set(arguments.or(self.directive_options.get()));
+        self.guard.set_on_error(self.guard.policy().given, self.directive_options.get().on_error);
     }
 
     /// Returns the servers for a session of the console or of `key_mgmt_util`.
@@ -352,7 +356,7 @@ fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
                 ui::report(&format!("CLOUDHSM_PIN: {failure}"));
             }
             // Discard the login's result, which would otherwise count as the first command's.
-            session.take_result(Outcome::Done);
+            session.result = CommandResult::default();
         }
     }
 }

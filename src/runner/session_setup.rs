@@ -2,7 +2,6 @@
 //! lack, such as the command log and Tab completion.
 
 use std::env;
-use std::io::{self, IsTerminal};
 use std::path::Path;
 use std::time::Duration;
 
@@ -13,9 +12,9 @@ use tokio::runtime::Builder;
 use super::{
     Driver, Ending, PinUse, Runner, RunnerError, SessionOptions, Target, ToolSession, code, startup_failure,
 };
+use crate::hsms::Lifetime;
 use crate::tools::Tool;
 use crate::tools::advice::ACTIVATED_BY_SETUP;
-use crate::tools::cmu::AfterFailedSelection;
 use crate::tools::command_log::CommandLog;
 use crate::tools::grammar::CompletionData;
 use crate::ui::{self, CarryOver, Console, Verbosity};
@@ -56,15 +55,14 @@ impl SessionSetup<'_> {
         work(session)
     }
 
-    /// Gives a session what only a program has: the command log, completion, quiet or JSON output, the policy for a
-    /// failed `server` or `exit`, and whether `hsmd exec` has activated its cluster.
+    /// Gives a session what only a program has: the command log, completion, quiet or JSON output, and whether
+    /// `hsmd exec` has activated its cluster.
     pub(super) fn prepare(&self, session: &mut ToolSession<'_>, runner: &Runner) -> Result<(), RunnerError> {
         match session {
             ToolSession::Cmu(session) => {
                 self.open_log(&mut session.log, Tool::Cmu)?;
                 session.verbosity = self.verbosity;
                 session.is_activated_by_exec = is_activated_by_exec(runner);
-                session.selection.policy = after_failed_selection(session.console, runner);
                 session.carry_over = self.carry_over.clone();
 
                 // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
@@ -106,19 +104,7 @@ impl SessionSetup<'_> {
 /// Returns whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
 fn is_activated_by_exec(runner: &Runner) -> bool {
     let Some(directory) = env::var_os(CLUSTER_VARIABLE) else { return false };
-    runner.clusters.is_temporary() && Path::new(&directory).join(ACTIVATED_BY_SETUP).exists()
-}
-
-/// Decides what happens to a change after a failed `server` or `exit`.
-///
-/// Only piped input goes on after a failure unnoticed and by default. A person sees the failure, and the author of a
-/// script who passes `--on-error` has chosen what follows it.
-fn after_failed_selection(console: &dyn Console, runner: &Runner) -> AfterFailedSelection {
-    let is_piped = console.reads_standard_input() && !io::stdin().is_terminal();
-    if !is_piped || runner.arguments().on_error.is_some() {
-        return AfterFailedSelection::Change;
-    }
-    if runner.clusters.is_lasting() { AfterFailedSelection::Refuse } else { AfterFailedSelection::Warn }
+    runner.clusters.kind.lifetime == Lifetime::Exec && Path::new(&directory).join(ACTIVATED_BY_SETUP).exists()
 }
 
 /// Returns the exit code for a session that has not started. For `cloudhsm_mgmt_util`, this also explains the failure.

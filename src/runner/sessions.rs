@@ -7,18 +7,22 @@
 
 use std::mem;
 use std::path::Path;
+use std::rc::Rc;
 
 use client::interrupt::Interrupt;
 
 use super::handover::Handover;
 use super::session_setup::SessionSetup;
 use super::{
-    Driver, Ending, Piped, Runner, RunnerError, ScriptEnd, SessionArguments, SessionOptions, ToolSession,
-    code,
+    Driver, Ending, Guard, Piped, Runner, RunnerError, ScriptEnd, SessionArguments, ToolSession, code,
 };
 use crate::tools::Tool;
+use crate::tools::cmu::descriptor_in;
 use crate::tools::grammar::CompletionData;
-use crate::ui::{self, CarryOver, Console, Progress, ScriptDirectory, Verbosity};
+use crate::ui::{
+    self, CarryOver, Console, Event, Input, MissingPassword, Progress, Question, ScriptDirectory,
+    StandardInput, Verbosity,
+};
 
 /// A tool that has read its command line and opened its console.
 pub(crate) struct Program<'a> {
@@ -61,43 +65,63 @@ impl Program<'_> {
         runner.environment.arguments = self.arguments;
         runner.environment.interrupt = self.interrupt.clone();
         runner.environment.directory = self.script_directory;
+        runner.guard = Guard::new(runner.policy(None));
         let mut end_report = EndReport::new(own_tool, console.as_ref());
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
-        let piped = Piped::attach(console.as_mut(), own_tool, runner, driver);
-        let defaults = SessionOptions::default();
-        let result = piped.run_sessions(console.as_mut(), defaults, |console, runner, target, options| {
-            let (tool, _) = target;
-            setup.start(runner, target, console, options, |mut session| {
-                if let Some(code) = on_started(&mut session) {
-                    return Ok(Ending::Last(code));
-                }
-                let Some(handover) = &self.handover else {
-                    return Ok(piped.run_commands(session.shell(), tool, options));
-                };
+        let piped = Piped::new(own_tool, Rc::new(runner), driver);
+        let result =
+            piped.run_sessions(&mut piped.attach(console.as_mut()), |console, runner, target, options| {
+                let (tool, _) = target;
+                setup.start(runner, target, console, options, |mut session| {
+                    if let Some(code) = on_started(&mut session) {
+                        return Ok(Ending::Last(code));
+                    }
+                    let Some(handover) = &self.handover else {
+                        return Ok(piped.run_commands(session.shell(), tool));
+                    };
 
-                let result = match piped.run_script(session.shell(), tool, options) {
-                    ScriptEnd::Closed(ending) => return Ok(ending),
-                    ScriptEnd::Open(result) => result.map_err(RunnerError::from),
-                };
-                end_report.print(&result);
-                handover.run(session, target, piped.runner(), config, |next| {
-                    on_started(next);
-                });
-                result.map(Ending::Last)
-            })
-        });
+                    let result = match piped.run_script(session.shell(), tool) {
+                        ScriptEnd::Closed(ending) => return Ok(ending),
+                        ScriptEnd::Open(result) => result.map_err(RunnerError::from),
+                    };
+                    end_report.print(&result);
+                    handover.run(session, target, piped.runner(), config, |next| {
+                        on_started(next);
+                    });
+                    result.map(Ending::Last)
+                })
+            });
 
-        if let Some(progress) = console.progress().filter(|_| console.ended_by().is_none()) {
+        if let Some(progress) = console.progress().filter(|_| console.status().signal.is_none()) {
             progress.finish();
         }
         // If other programs use this program's test cluster, `stop` waits for them, until an interrupt.
-        piped.stop(|| self.interrupt.is_raised());
-        if let Some(signal) = console.ended_by() {
+        if let Some(piped) = Rc::into_inner(piped) {
+            piped.stop(|| self.interrupt.is_raised());
+        }
+        if let Some(signal) = console.status().signal {
             ui::exit_by_signal(signal);
         }
         end_report.print(&result);
+        if own_tool == Tool::Cmu && !matches!(result, Ok(0)) {
+            skip_unused_passwords(console.as_mut());
+        }
         result.unwrap_or(code::WRONG)
+    }
+}
+
+/// Consumes a line of its descriptor for each `-fd` that a failure has left unrun. In a shell loop, the next run would
+/// otherwise give that password to another user.
+fn skip_unused_passwords(console: &mut dyn Console) {
+    // If no session has started, the script does not know `quit` yet.
+    console.notify(Event::SessionBegins(&Tool::Cmu.session_rules(MissingPassword::Fails)));
+    while let Input::Given(line) = console.ask("", Question::Unrun) {
+        let is_usable = |number: &u32| *number != 0 || console.status().standard_input == StandardInput::Free;
+        if let Some(number) = descriptor_in(&line).filter(is_usable) {
+            // If there is no such line, the next run finds that out.
+            let _ = files::read_descriptor_line(number);
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 
 use super::session::Sites;
-use super::{Environment, Event, OnError, PinUse, Runner, RunnerError, SessionOptions, SessionStatus};
+use super::{Environment, OnError, PinUse, Runner, RunnerError, SessionOptions, SessionStatus};
 use crate::runner;
 use crate::tools::cmu::Caution;
 use crate::tools::outcome::{CommandError, CommandResult, Effect};
@@ -125,17 +125,12 @@ fn run(
     tool: Tool,
     input: Input,
     printed: &mut Vec<u8>,
-    mut on_result: impl FnMut(CommandResult),
+    on_result: impl FnMut(CommandResult),
 ) -> Result<Option<SessionStatus>, RunnerError> {
     let mut console = Script::new(input, printed, tool.redact(), EchoedBy::Console);
     let options = SessionOptions { caution: Caution::Taken, ..SessionOptions::default() };
-    let observe = |event| match event {
-        Event::Ran(result) => on_result(result),
-        Event::Ending => {}
-    };
-    let work = |shell: Option<&mut dyn Session>| {
-        shell.map(|shell| runner::run_observed(shell, OnError::Stop, observe))
-    };
+    let work =
+        |shell: Option<&mut dyn Session>| shell.map(|shell| runner::run(shell, OnError::Stop, on_result));
     sites.session((tool, None), &mut console, options, PinUse::Ignored, work)
 }
 

@@ -14,7 +14,7 @@ use super::origins::{NextRun, Origins};
 use super::setup::FileState;
 use super::{Directive, Runner, RunnerError, Setup};
 use crate::hsms::dev::TypeArguments;
-use crate::hsms::{ClusterPlan, Clusters, Storage};
+use crate::hsms::{ClusterPlan, Clusters, Lifetime, Storage};
 use crate::ui;
 use client::cluster::Dial;
 use files::layout::CLUSTER_VARIABLE;
@@ -171,7 +171,7 @@ impl Runner {
         let mut runner = Self::new(Clusters::start(plan, net)?, origins);
         runner.environment.sets_e2e = runner.clusters.dev().is_some_and(|dev| dev.config.sets_e2e());
         // Only a cluster for child processes replicates. `--dev-dir` may have joined such a cluster.
-        runner.environment.is_replication_off = !runner.clusters.is_temporary();
+        runner.environment.is_replication_off = runner.clusters.kind.lifetime != Lifetime::Exec;
         Ok(runner)
     }
 

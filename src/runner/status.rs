@@ -65,9 +65,10 @@ impl SessionStatus {
     /// Returns the status of a whole session whose commands have this status. A signal, or a failure of input or
     /// output, takes precedence.
     pub(crate) fn with_state_of(self, console: &dyn Console) -> Self {
-        match console.ended_by() {
+        let status = console.status();
+        match status.signal {
             Some(signal) => Self::Interrupted(signal),
-            None if console.is_lost() => Self::ConsoleLost,
+            None if status.is_lost => Self::ConsoleLost,
             None => self,
         }
     }

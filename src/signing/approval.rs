@@ -136,7 +136,7 @@ impl ApprovalFile {
     ///
     /// Fails if the file is incomplete.
     pub fn parse(text: &str) -> Result<Self, ApprovalError> {
-        let value_of = |key| text.lines().find_map(|line| value(line, key));
+        let value_of = |key| files::lines(text).find_map(|line| value(line, key));
         let multi = value_of(MULTI).ok_or(ApprovalError::LineMissing(MULTI))?;
         let single = value_of(SINGLE).ok_or(ApprovalError::LineMissing(SINGLE))?;
         let token_file = if multi.is_empty() { single } else { multi };
@@ -169,7 +169,7 @@ impl ApprovalFile {
             Some(_) => format!("{NUMBER} = {count};\n"),
             None => format!("{line}\n"),
         };
-        let kept: String = text.lines().map(with_new_count).collect();
+        let kept: String = files::lines(text).map(with_new_count).collect();
         Ok(kept + &format_entry(count, approver))
     }
 
@@ -231,7 +231,7 @@ fn parse_approvers(text: &str, wanted: usize) -> Result<Vec<Approver>, ApprovalE
     let mut approvers = Vec::new();
     let mut entry = PartialApprover::default();
     let too_few = |approvers: &[Approver]| ApprovalError::TooFewApprovers { found: approvers.len(), wanted };
-    for line in text.lines() {
+    for line in files::lines(text) {
         for (key, field) in [(TYPE, &mut entry.user_type), (NAME, &mut entry.name), (FILE, &mut entry.file)] {
             let Some(value) = value(line, key) else { continue };
             // If the field already has a value, the next approver has begun before this one was complete.

@@ -10,7 +10,7 @@ use protocol::user::PASSWORD_LENGTHS;
 impl Tool {
     /// Returns the function that tells whether a pasted line is a command. A person may abbreviate the command's name,
     /// and may leave out the password, because the tool then prompts for it.
-    pub(crate) fn is_pasted_command(self) -> fn(&str) -> bool {
+    pub(super) fn is_pasted_command(self) -> fn(&str) -> bool {
         fn is_command(tool: Tool, line: &str) -> bool {
             tool.is_whole_command(line) || tool.accepts(line) || tool.accepts(&format!("{line} {PROMPTED}"))
         }

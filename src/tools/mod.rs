@@ -16,6 +16,8 @@ mod lines;
 mod masked;
 mod options;
 pub(crate) mod outcome;
+mod passwords;
+mod restriction;
 pub(crate) mod sdk3;
 mod session;
 mod state;
@@ -23,5 +25,6 @@ mod tool;
 
 pub(crate) use masked::redact_for_any_tool;
 pub(crate) use options::takes_value;
+pub(crate) use restriction::{Bearing, Restrictions, Step};
 pub(crate) use session::Session;
 pub use tool::Tool;

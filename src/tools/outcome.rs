@@ -5,6 +5,7 @@
 
 use std::mem;
 
+use super::Bearing;
 use protocol::Secret;
 use protocol::key::{KeyHandle, SignScheme};
 use protocol::user::UserType;
@@ -40,6 +41,7 @@ pub struct CommandResult {
     pub effects: Vec<Effect>,
     /// The printed values that differ from run to run.
     pub unstable: Vec<Unstable>,
+    pub(crate) bearing: Bearing,
 }
 
 /// The reason why a command failed. The message contains no password.
@@ -61,6 +63,10 @@ pub enum ErrorKind {
     Usage,
     /// The command ran, and did not succeed everywhere.
     Execution,
+    /// The command was not run, because of what has happened above it.
+    Withheld,
+    /// The command has missed members of the cluster that are not among the servers, and so are not in its output.
+    MissedMembers,
 }
 
 /// A change that later commands can rely on.
@@ -137,7 +143,13 @@ impl Outcome {
 
 impl Default for CommandResult {
     fn default() -> Self {
-        Self { outcome: Outcome::Done, error: None, effects: Vec::new(), unstable: Vec::new() }
+        Self {
+            outcome: Outcome::Done,
+            error: None,
+            effects: Vec::new(),
+            unstable: Vec::new(),
+            bearing: Bearing::default(),
+        }
     }
 }
 

@@ -7,7 +7,7 @@ use client::cluster::Server;
 
 /// Describes the logins on the servers in `scope`, and all servers that are down. `noun` is the tool's word for a server.
 pub(super) fn of_servers(session: &mut SessionCore<'_>, scope: &[usize], noun: &str) -> String {
-    if session.console.screen().is_some() {
+    if session.console.audience().screen.is_some() {
         // Notice connections that were closed since the last command. This sends nothing.
         session.wait(async |cluster, _| cluster.lost(&cluster.server_numbers()).await);
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use super::grammar::{CompletionData, LookupError, Table, nearest, split};
 use super::outcome::{CommandError, ErrorKind};
 use super::{cli, cmu, kmu};
-use crate::ui::{IsAnswer, Language, LineRules, Redact};
+use crate::ui::{IsAnswer, Language, LineRules, MissingPassword, Redact, SessionRules};
 
 /// A program with a prompt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -156,6 +156,7 @@ impl Tool {
                 is_answer: self.is_answer(),
                 recall: |line| cmu::COMMANDS.recall(line),
                 is_kept: |line| cmu::COMMANDS.is_public(line),
+                is_pasted_command: self.is_pasted_command(),
                 complete: Rc::new(move |line| cmu::COMMANDS.complete(line, &completion)),
                 hint: |line| cmu::COMMANDS.hint(line),
             },
@@ -164,10 +165,22 @@ impl Tool {
                 is_answer: self.is_answer(),
                 recall: |line| kmu::COMMANDS.recall(line),
                 is_kept: |line| kmu::COMMANDS.is_public(line),
+                is_pasted_command: self.is_pasted_command(),
                 complete: Rc::new(move |line| kmu::COMMANDS.complete(line, &completion)),
                 hint: |line| kmu::COMMANDS.hint(line),
             },
-            Self::Cli => cli::language(),
+            Self::Cli => cli::language(self.is_pasted_command()),
+        }
+    }
+
+    /// Returns what a source of lines needs to know about a session of this tool, apart from its cluster.
+    pub(crate) fn session_rules(self, missing_password: MissingPassword) -> SessionRules {
+        SessionRules {
+            lines: Rc::new(self),
+            missing_password,
+            redact: self.redact(),
+            is_answer: self.is_answer(),
+            directives: None,
         }
     }
 

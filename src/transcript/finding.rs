@@ -88,7 +88,7 @@ pub(crate) enum FindingKind {
     /// A deletion may rely on a step above it that does not run, and the cluster keeps its changes.
     #[error("nothing was run, because {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
     DeletionBelowLostStep { gap: Gap, line: usize },
-    #[error("nothing was run, because --strict allows no warning")]
+    #[error("nothing was run, because the file has a warning")]
     WarnedAtReading,
     #[error(
         "this line needs a shell, and `check` runs none; write the plain command, or skip the block; {MARK_SHELL} that \
@@ -96,6 +96,11 @@ pub(crate) enum FindingKind {
          <!-- #! var $NAME=VALUE --> declares a variable"
     )]
     NeedsShell,
+    #[error(
+        "this command stands inside a shell's `if`, loop or here-document, or below `&&`, so `check` cannot know how \
+         often it runs; move it out, or skip the block; `hsmd exec -- bash` tests such a script"
+    )]
+    InShellCommand,
     #[error("a login by a single command would not last; remove `cloudhsm-cli` before `login`")]
     OneShotLogin,
     #[error(
@@ -140,17 +145,12 @@ pub(crate) enum FindingKind {
     /// A page has checked nothing. A *hidden line* is a `#! run COMMAND`.
     #[error("it runs no command that readers see, and shows the output of no hidden line")]
     OnlyHidden,
-    #[error("this deletion did not run, because line {0} was not run, or shows another key handle")]
-    DeletionBelowDoubt(usize),
-    #[error(
-        "this deletion did not run, because line {0} differs, and --strict allows no doubt; correct that by hand"
-    )]
-    DeletionBelowDifference(usize),
-    #[error("this deletion did not run, because line {0} has failed; --accept-failures accepts that")]
-    DeletionBelowFailure(usize),
-    /// `DeletionBelowFailure` as `record` reports it.
-    #[error("this deletion did not run, because line {0} has failed")]
-    DeletionBelowRecordedFailure(usize),
+    /// A command or a directive was not run, because of what has happened above it. The text says so.
+    #[error("{0}")]
+    Withheld(String),
+    /// A change has missed a member of the cluster that the configuration lacks. The text says so.
+    #[error("{0}")]
+    MissedMember(String),
     #[error(
         "this deletion did not run, because it stands between a command and its output; move it below the output"
     )]
@@ -159,13 +159,7 @@ pub(crate) enum FindingKind {
         "this deletion did not run, because the prompt below it has no answer, so its command would fail"
     )]
     DeletionAtUnansweredPrompt,
-    /// A step has failed or was not played, and the later file with this name may rely on that step.
-    #[error(
-        "not updated, because this step did not succeed, and {0} may delete a key or a user; --accept-failures runs \
-         that file anyway"
-    )]
-    DeletionInLaterFile(String),
-    #[error("the file fails, because --strict allows no warning")]
+    #[error("the file fails, because it has a warning")]
     WarnedAtRun,
     #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
     Stopped,
@@ -184,6 +178,8 @@ pub(crate) enum FindingKind {
 
     #[error("not updated, as a command newly fails; --accept-failures accepts that")]
     NewlyFails,
+    #[error("no transcript was printed, as a command has failed; --accept-failures records the failure")]
+    NotRecorded,
     #[error("not updated, as {cause}; {remedy}")]
     WouldInventAnswer { cause: &'static str, remedy: &'static str },
     #[error("not updated, as the page cannot show this failure; the command must succeed")]
@@ -210,16 +206,13 @@ pub(crate) enum FindingKind {
     #[error("not updated, as the file has changed since it was read")]
     ChangedOnDisk,
 
-    /// A command has failed for this reason, in a file that had no output yet.
-    #[error("{0}")]
-    RecordedFailure(String),
     #[error(
-        "warning: the file showed a failure here, and the command now succeeds; if that is right, remove the failure"
+        "not updated, as the file shows a failure here, and the command now succeeds; --accept-failures accepts that"
     )]
     NowSucceeds,
     /// `NowSucceeds` in a file that has been updated.
     #[error(
-        "warning: the file showed a failure here, and the command now succeeds; the file now expects the success"
+        "note: the file showed a failure here, and the command now succeeds; the file now expects the success"
     )]
     SavedSuccess,
     #[error(
@@ -342,12 +335,6 @@ pub(crate) enum FindingKind {
          file's commands succeed, go on with any file that was not run"
     )]
     UpdateAlone,
-    /// Takes the place of `UpdateAlone` after `DeletionInLaterFile`.
-    #[error(
-        "note: next time, leave out any earlier file, as it would repeat its changes, but keep the later files; without \
-         them, the update may save this failure, and the next check would run their deletion"
-    )]
-    UpdateFromHere,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
     #[error("note: an injected fault outlives this check; {0}")]
     StandingFault(String),

@@ -6,6 +6,7 @@
 
 use std::cell::{RefCell, RefMut};
 use std::mem;
+use std::ops::ControlFlow;
 use std::rc::Rc;
 
 use files::StdoutRule;
@@ -21,7 +22,7 @@ use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
 use crate::hsms::Unused;
-use crate::runner::{self, Directive, OnError, Origins, Runner, ShownFile, directive_help};
+use crate::runner::{self, Directive, EndCause, Guard, Origins, Runner, ShownFile, Trouble, directive_help};
 use crate::tools::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::tools::{Session, Tool};
 
@@ -67,13 +68,10 @@ pub(crate) struct Log {
     /// Whether a setup command has run.
     pub(super) has_set_up: bool,
     /// Whether no later session may run: a command has failed under `--on-error stop`, or was not allowed to write a
-    /// file to standard output, or a recording has stopped before a deletion.
+    /// file to standard output.
     pub(super) has_stopped: bool,
-    /// The number of commands at the beginning of a recording whose failures stop no deletion, because they ran
-    /// without `--on-error stop`.
-    pub(super) tolerated_commands: usize,
-    /// The first line of a recorded script that has not run because it stands below the end of its session.
-    pub(super) left_out_below_quit: Option<usize>,
+    /// The runner's guard, which learns here of what only a transcript can show.
+    pub(super) guard: Guard,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
     /// The line of the last command that has begun before the run has used a pipe or a device.
@@ -115,8 +113,6 @@ pub(crate) struct Command {
     /// The tool and the line that was typed. `None` for a file comparison.
     pub(super) typed: Option<(Tool, Secret)>,
     pub(super) source: Source,
-    /// Whether the command deletes a key or a user.
-    pub(super) is_deletion: bool,
     pub(super) result: CommandResult,
     /// Whether the file declines a confirmation or gives up on a server, and so shows that the command fails.
     pub(super) is_declined: bool,
@@ -131,32 +127,25 @@ pub(crate) struct Command {
 }
 
 impl Journal {
-    /// Runs a session's commands, records their results, and disconnects. `shell` is `None` if the tool failed at startup.
-    pub fn run(&self, shell: Option<&mut dyn Session>, on_error: OnError, runner: &Runner) {
-        let Some(shell) = shell else {
-            self.log().checks_startup = true;
-            return;
-        };
-        self.run_commands(shell, on_error, runner);
-        shell.say_goodbye();
+    /// Lets the record use what the runner knows about the run. Call this before the first line.
+    pub(super) fn join(&self, runner: &Runner) {
+        let mut log = self.log();
+        log.origins = runner.origins.clone();
+        log.guard = runner.guard.clone();
     }
 
-    /// Runs commands until the input ends, or until a command ends the session or stops the run.
-    pub(super) fn run_commands(&self, shell: &mut dyn Session, on_error: OnError, runner: &Runner) {
+    /// Runs a session's commands, and records their results.
+    pub(super) fn run_commands(&self, shell: &mut dyn Session, runner: &Runner) {
         let tracer = self.log().origins.tracer();
-        while let Some(result) = runner::next_result(shell) {
+        let finished = runner::run_commands(shell, &runner.guard, |result| {
+            let mut log = self.log();
             if let Some(rule) = tracer.trace(&result) {
-                self.log().note_stdout_write(rule);
+                log.note_stdout_write(rule);
             }
-            let outcome = result.outcome;
-            self.log().end_command(result, runner);
-            if on_error.stops_after(outcome) {
-                self.log().has_stopped = true;
-            }
-            if outcome == Outcome::Quit || self.log().has_stopped {
-                break;
-            }
-        }
+            log.end_command(result, runner);
+            if log.has_stopped { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
+        self.log().has_stopped |= finished.cause == EndCause::Failure;
         // Collect the unused faults now, because disconnecting would trigger a fault that waits for the next request.
         self.log().unfired = Some(runner.clusters.unused());
     }
@@ -239,7 +228,14 @@ impl Journal {
         if self.log().has_error() {
             return;
         }
-        match Directive::parse(text) {
+        let parsed = Directive::parse(text);
+        let restriction = parsed.as_ref().ok().and_then(|it| self.log().guard.restriction_on(it));
+        if let Some(reason) = restriction {
+            let message = format!("{}: {reason}", redacted(line.trim_start()));
+            return self.log().findings.push(FindingKind::Withheld(message).at(number));
+        }
+
+        match parsed {
             Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
             Ok(Directive::Setup(_) | Directive::SetupFile(_)) => self.log().has_set_up = true,
             Ok(Directive::Help) => self.log().hints.push(directive_help()),
@@ -270,7 +266,6 @@ impl Command {
             typed: None,
             source: Source::Prompted,
             result: CommandResult::default(),
-            is_deletion: false,
             is_declined: false,
             has_confirmation: false,
             has_written_stdout: false,
@@ -292,12 +287,6 @@ impl Command {
     /// Returns whether the command only prints help.
     pub(super) fn is_help(&self) -> bool {
         self.typed.as_ref().is_some_and(|(tool, line)| is_help(*tool, line.expose()))
-    }
-
-    /// Returns whether the command has failed, and a later deletion may rely on it, as on the export of a key. A failed
-    /// deletion does not count, because a script that cleans up may name keys or users that are already gone.
-    pub(super) fn makes_deletions_unsafe(&self) -> bool {
-        !self.is_deletion && OnError::Stop.stops_after(self.result.outcome)
     }
 
     /// Returns whether the HSMs have rejected the login of a user other than PRECO. Only PRECO can log in before a
@@ -363,12 +352,22 @@ impl Log {
         let Some(command) = self.running.take().and_then(|index| self.commands.get_mut(index)) else {
             return;
         };
+        // The output may show neither of these, and neither can be accepted.
+        match &result.error {
+            Some(error) if error.kind == ErrorKind::Withheld => {
+                self.findings.push(FindingKind::Withheld(error.message.clone()).at(command.number));
+            }
+            Some(error) if error.kind == ErrorKind::MissedMembers => {
+                self.findings.push(FindingKind::MissedMember(error.message.clone()).at(command.number));
+            }
+            Some(_) | None => {}
+        }
         command.result = result;
         command.has_wrong_user_id = command.result.outcome == Outcome::Failed
             && command.name() == Some("shareKey")
-            && runner.clusters.supports_directives()
+            && runner.clusters.kind.accepts_directives
             && runner.clusters.has_wrong_user_id(command.line());
-        if command.is_rejected_login() && runner.clusters.supports_directives() && !runner.is_activated() {
+        if command.is_rejected_login() && runner.clusters.kind.accepts_directives && !runner.is_activated() {
             self.login_before_activation.get_or_insert(command.number);
         }
     }
@@ -418,7 +417,12 @@ impl Log {
     }
 
     pub(super) fn not_played(&mut self, number: usize, line: String) {
-        self.unplayed.push(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
+        self.note_unplayed(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
+    }
+
+    pub(super) fn note_unplayed(&mut self, unplayed: UnplayedLine) {
+        self.guard.note_line(Trouble::LeftOut, unplayed.number);
+        self.unplayed.push(unplayed);
     }
 
     /// Runs `#! file PATH`, and records it as a command whose output is the file's content.
@@ -437,6 +441,7 @@ impl Log {
                 self.printed.push_str(&format!("Error: {error}\n"));
                 result.fail(ErrorKind::Execution, &error.to_string());
                 result.outcome = Outcome::Failed;
+                self.guard.note_line(Trouble::Failure, number);
             }
         }
         tracer.trace(&result);

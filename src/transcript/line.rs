@@ -273,11 +273,13 @@ pub(super) fn lacks_prompt(line: &str) -> bool {
 /// Returns whether a line that is classified as output may really be an operator's input, with a prompt that is missing
 /// or that no tool shows. Accepts `hsm> deleteUser` and `y`; rejects `deleteUser success on server 0`.
 pub(super) fn resembles_input(line: &str) -> bool {
-    let line = line.trim();
+    // A session that was copied from a web page may have HTML's spelling of the prompt.
+    let line = &line.trim().replace("&gt;", ">").replace("&#62;", ">");
     let is_short = |prompt: &str| prompt.split_whitespace().count() <= 2;
     let has_command =
         line.split_once('>').is_some_and(|(prompt, typed)| is_short(prompt) && named_tool(typed).is_some());
-    has_command || line.starts_with("Do you want to") || line.starts_with("Retry/") || cmu::is_answer(line)
+    let beginnings = ["aws-cloudhsm", "Do you want to", "Retry/"];
+    has_command || beginnings.iter().any(|text| line.starts_with(text)) || cmu::is_answer(line)
 }
 
 /// Returns the tool whose command the text begins with. The command must have its full name, because abbreviations

@@ -55,16 +55,10 @@ pub(crate) struct Turn {
     pub(super) target: (Tool, Option<Site>),
     /// Whether all sessions end before this turn, as they do at `#! tool`.
     pub(super) ends_sessions: bool,
-    /// Whether a page shows the tool's startup banner here, which means that any earlier session of the tool has ended.
+    /// Whether a page starts the tool here, so that any earlier session of the tool has ended.
+    pub(super) restarts_tool: bool,
+    /// Whether a page shows the tool's startup banner here.
     pub(super) shows_banner: bool,
-}
-
-/// Whether directives may set up a cluster and inject faults into it.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ClusterKind {
-    /// A test cluster, or a lasting one that `CLOUDHSM_CLUSTER_DIR` names. So no safety stop may depend on this.
-    WithDirectives,
-    WithoutDirectives,
 }
 
 impl ParsedLine {
@@ -167,6 +161,6 @@ impl Turn {
     /// Returns whether an open session of this tool ends before the turn.
     pub(super) fn ends(&self, tool: Tool) -> bool {
         let (own_tool, _) = self.target;
-        self.ends_sessions || (self.shows_banner && own_tool == tool)
+        self.ends_sessions || (self.restarts_tool && own_tool == tool)
     }
 }

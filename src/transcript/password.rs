@@ -6,7 +6,8 @@ use super::parsed::ParsedLine;
 use super::read::turns::sections;
 use crate::runner::PinUse;
 use crate::tools::grammar::PROMPTED;
-use crate::tools::{Tool, cli};
+use crate::tools::{Tool, cli, redact_for_any_tool};
+use crate::ui::{LineRules, redact_complete_line};
 use protocol::user::FIRST_PASSWORD;
 
 /// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing. Lines are
@@ -39,6 +40,14 @@ pub fn typed_passwords(script: &str) -> Vec<usize> {
 /// publicly known password of a new HSM.
 pub(crate) fn has_secrets(script: &str) -> bool {
     lines_with_passwords(script).iter().any(|line| !line.is_factory_login)
+}
+
+/// Masks the passwords in the comments of a transcript, such as that of a command which was commented out.
+pub(crate) fn with_masked_comments(transcript: &str) -> String {
+    let masked = |line: &str| {
+        if LineKind::of(line) == LineKind::Comment { redact_for_any_tool(line) } else { line.to_owned() }
+    };
+    transcript.lines().map(|line| masked(line) + "\n").collect()
 }
 
 struct PasswordLine {
@@ -137,9 +146,10 @@ pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
     }
 }
 
-/// Returns whether a command has a password in its line, or prompts for one.
+/// Returns whether a line prompts for a password, or has one that a piped script would mask.
 fn has_password(tool: Tool, line: &str) -> bool {
-    may_prompt(tool, line) || tool.redact()(line) != line
+    let is_stray_password = !tool.names_command(line) && tool.resembles_password(line);
+    may_prompt(tool, line) || is_stray_password || redact_complete_line(tool.redact(), line) != line
 }
 
 /// Returns whether a command may prompt for a password. A command of `cloudhsm-cli` counts even if its line already has

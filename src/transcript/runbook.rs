@@ -3,21 +3,20 @@
 //!
 //! A page may have *placeholders*, such as `<password>`, which get their values before the page is played.
 
-use super::compare::evaluation::OnWarning;
-use super::compare::stop::StopRule;
 use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
-use super::line::{is_command_input, is_deletion};
+use super::line::is_command_input;
 use super::markdown::{self, Page, Values};
-use super::parsed::{ClusterKind, ParsedLine, Source, Turn};
+use super::parsed::{ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
 use super::play::sessions::{self, Pause};
-use super::read::layout::Layout;
+use super::read::layout::{Layout, Line};
 use super::read::{conflict, plain, turns};
 use super::{Playback, Player, Strictness};
+use crate::hsms::ClusterKind;
 use crate::runner::{Directive, Runner};
 use files::Protection;
 
@@ -60,6 +59,16 @@ impl Runbook {
             page.has_cluster_comment
                 || (page.has_cluster_in_block && (self.has_sessions() || page.has_prompt))
         })
+    }
+
+    /// Returns the number of a line that is meant as `#! cluster`, but is not read as a directive.
+    pub(crate) fn unread_cluster_line(&self) -> Option<usize> {
+        let unread = self.page.as_ref()?.warnings.iter().filter(|it| it.kind == FindingKind::UnreadDirective);
+        let states_cluster =
+            |line: &Line| line.saved.split("#!").skip(1).any(|it| it.trim_start().starts_with("cluster"));
+        unread
+            .filter_map(|it| it.line)
+            .find(|number| self.layout.lines.get(number - 1).is_some_and(states_cluster))
     }
 
     /// Returns whether a reader might take a page for a test, because the page shows a prompt with a command, or has a
@@ -127,7 +136,7 @@ impl Runbook {
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
         errors.extend(first_standard_stream(filled.parsed_lines()));
-        if cluster == ClusterKind::WithoutDirectives {
+        if !cluster.accepts_directives {
             errors.extend(first_test_only_step(filled.parsed_lines()));
         }
         errors.sort_by_key(|error| error.line);
@@ -141,7 +150,7 @@ impl Runbook {
             let Directive::SetupFile(path) = parsed.directive()? else { return None };
             Some(path.to_owned())
         };
-        self.filled(given, ClusterKind::WithDirectives).parsed_lines().filter_map(path_in).collect()
+        self.filled(given, ClusterKind::THROW_AWAY).parsed_lines().filter_map(path_in).collect()
     }
 
     /// Returns the file's lines, with a value in place of each placeholder that has one.
@@ -200,16 +209,6 @@ impl Runbook {
     }
 }
 
-/// Returns whether a script deletes a key or a user in any of its sessions.
-pub(crate) fn has_deletion(script: &str) -> bool {
-    let lines: Vec<&str> = script.lines().collect();
-    turns::sections(&lines).iter().any(|section| {
-        let (tool, _) = section.target;
-        section.lead().iter().any(|line| Directive::is_deletion(line))
-            || tool.whole_lines(&section.body()).any(|(_, line)| is_deletion(tool, &line))
-    })
-}
-
 /// Fails if a script has `#! file` with a standard stream.
 pub(crate) fn refuse_standard_streams(script: &str) -> Result<(), Finding> {
     match first_standard_stream(ParsedLine::of_lines(script.lines()).iter()) {
@@ -251,14 +250,11 @@ fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) 
 }
 
 impl Prepared<'_> {
-    /// Plays the file. The result shows the placeholders, and not their values. `stop_rule` says what ends the run
-    /// early, and is ignored on a test cluster. With a `pause`, the run ends before that command.
+    /// Plays the file. The result shows the placeholders, and not their values. With a `pause`, the run ends before that command.
     pub(crate) fn replay(
         &self,
         runner: &Runner,
         played_as: PlayedAs,
-        stop_rule: StopRule,
-        on_warning: OnWarning,
         pause: Option<Pause<'_>>,
     ) -> Result<Playback, Finding> {
         let Runbook { layout, turns, page } = self.runbook;
@@ -270,11 +266,10 @@ impl Prepared<'_> {
             runner,
         );
         player.played_as = played_as;
-        player.evaluation.on_warning = on_warning;
         player.evaluation.has_lost_step = page.as_ref().is_some_and(|page| page.has_lost_step);
         Protection::assume_directories(form.assumes_directories());
 
-        let mut bare = sessions::play(player, turns, runner, stop_rule, pause).map_err(|mut error| {
+        let mut bare = sessions::play(player, turns, runner, pause).map_err(|mut error| {
             if let FindingKind::Directive { directive, reason } = &mut error.kind {
                 *directive = self.values.hide(directive);
                 *reason = self.values.hide(reason);

@@ -14,26 +14,17 @@ pub(crate) enum Severity {
     Difference,
     /// A reason why `--update` must not rewrite the file. Without `--update`, the finding is not reported.
     Refusal,
-    /// A sign that an update may hide a regression. Without `--update`, the diff shows the change, so the finding is
-    /// reported only if `--strict` fails the file.
-    Caveat,
     /// The likely cause of a failure. The finding is normally reported only if the file or a command fails.
     Explanation,
-    /// A likely mistake in the file, which fails the file only under `--strict`.
+    /// A likely mistake in the file, which fails the file unless it is skipped.
     Warning,
-    /// A limit or a consequence of the check. It is always reported, and `--strict` does not count it.
+    /// A limit or a consequence of the check. It is always reported, and does not fail the file.
     Note,
 }
 
 impl Finding {
-    /// Returns whether this finding fails the file under `--strict`. Warnings do, and so do the two caveats that
-    /// warn of a difference before it is saved.
-    ///
-    /// This also returns `true` for the reasons why a file was skipped, such as `NoTest`, but `--strict` does not apply to
-    /// a skipped file.
     pub(crate) fn is_warning(&self) -> bool {
         self.kind.severity() == Severity::Warning
-            || matches!(self.kind, FindingKind::NowSucceeds | FindingKind::NameDiffers(_))
     }
 }
 
@@ -67,6 +58,7 @@ impl FindingKind {
             | Self::DeletionBelowLostStep { .. }
             | Self::WarnedAtReading
             | Self::NeedsShell
+            | Self::InShellCommand
             | Self::OneShotLogin
             | Self::InteractiveOptions
             | Self::Malformed(_)
@@ -84,19 +76,18 @@ impl FindingKind {
             | Self::NoCommand
             | Self::OnlyQuit
             | Self::OnlyHidden
-            | Self::DeletionBelowDoubt(_)
-            | Self::DeletionBelowDifference(_)
-            | Self::DeletionBelowFailure(_)
-            | Self::DeletionBelowRecordedFailure(_)
+            | Self::Withheld(_)
+            | Self::MissedMember(_)
             | Self::DeletionAboveOutput
             | Self::DeletionAtUnansweredPrompt
-            | Self::DeletionInLaterFile(_)
             | Self::WarnedAtRun
             | Self::Stopped
             | Self::AfterStop(_)
             | Self::AfterFailure(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
             Self::NewlyFails
+            | Self::NotRecorded
+            | Self::NowSucceeds
             | Self::WouldInventAnswer { .. }
             | Self::NoPlaceForFailure
             | Self::NoBlocks
@@ -106,9 +97,6 @@ impl FindingKind {
             | Self::WouldLoseStdout
             | Self::Incomplete
             | Self::ChangedOnDisk => Severity::Refusal,
-            Self::RecordedFailure(_) | Self::NowSucceeds | Self::SavedSuccess | Self::NameDiffers(_) => {
-                Severity::Caveat
-            }
             Self::NotActivated(_)
             | Self::NeedsLogin(_)
             | Self::NeedsKey
@@ -123,6 +111,7 @@ impl FindingKind {
             | Self::PromptIsGone
             | Self::BelowQuit(_) => Severity::Explanation,
             Self::TextDiffers
+            | Self::NameDiffers(_)
             | Self::LostStep(_)
             | Self::GapAboveDeletion { .. }
             | Self::SkippedOutput
@@ -138,11 +127,11 @@ impl FindingKind {
             | Self::OtherExtension
             | Self::Unreadable(_) => Severity::Warning,
             Self::UncomparedStdout
+            | Self::SavedSuccess
             | Self::Cancelled { .. }
             | Self::ExpectsFailures(_)
             | Self::RanOnLastingCluster
             | Self::UpdateAlone
-            | Self::UpdateFromHere
             | Self::StandingFault(_)
             | Self::SkippedSetup => Severity::Note,
         }

@@ -24,40 +24,8 @@ const SET_ERREXIT: &str = "set -e\n";
 /// The line that makes bash apply `-e` within `$(a; b)`, as other shells do. It does nothing in a shell without the option.
 const INHERIT_ERREXIT: &str = "shopt -s inherit_errexit 2> /dev/null || true\n";
 
-/// The lines that remember the failure of the command above them. Appending `|| cli_failure=$?` to that command would
-/// be shorter, but would keep `sh -e` from stopping there.
-const REMEMBER_FAILURE: &str = "cli_status=$?\n[ \"$cli_status\" -eq 0 ] || cli_failure=$cli_status\n";
-
-/// How a script with several calls remembers that one of them has failed.
-struct FailureStyle {
-    variable: &'static str,
-    /// The text at the end of each call's command line.
-    on_failure: &'static str,
-    /// The lines below each call.
-    below: &'static str,
-    /// The line below the last call, which passes on the remembered failure.
-    ending: &'static str,
-}
-
-/// The style for a single file, whose sessions all run, even under `sh -e`.
-const ON_CALL: FailureStyle = FailureStyle {
-    variable: "cli_status",
-    on_failure: " || cli_status=$?",
-    below: "",
-    ending: "exit \"$cli_status\"\n",
-};
-
-/// The style for a procedure of several files, which `sh -e` stops after the first session that fails.
-const BELOW_CALL: FailureStyle = FailureStyle {
-    variable: "cli_failure",
-    on_failure: "",
-    below: REMEMBER_FAILURE,
-    ending: EXIT_AFTER_FAILURE,
-};
-
-/// The line that passes on a remembered failure. It does not exit after a success, because the user may append steps to
-/// the script, or source it.
-const EXIT_AFTER_FAILURE: &str = "[ \"$cli_failure\" -eq 0 ] || exit \"$cli_failure\"\n";
+/// The end of a call that other calls follow. A later session may delete a key that this one has failed to export.
+const EXIT_ON_FAILURE: &str = " || exit";
 
 /// The shell code that replaces one old script.
 struct Rendered {
@@ -71,20 +39,15 @@ impl Translation {
     #[must_use]
     pub fn shell_script(&self) -> String {
         let mut shebang = "#!/bin/sh".to_owned();
-        // A shell exits with the status of its last command, which would hide the failure of an earlier script. An old
-        // shell script decides for itself which failures count, so a translation with such a script remembers none.
-        let remembers_failure =
-            self.sources.len() > 1 && self.sources.iter().all(|source| source.shell.is_none());
-
-        let style = if self.sources.len() > 1 { &BELOW_CALL } else { &ON_CALL };
-
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
             let Rendered { mut text, has_exit } = match &source.shell {
                 Some(shell) => {
                     Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
                 }
-                None => standalone(source, sessions, style),
+                None => {
+                    Rendered { text: standalone(source, sessions, self.sources.len() > 1), has_exit: false }
+                }
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -93,7 +56,7 @@ impl Translation {
                 shebang = first_line.to_owned();
                 text = rest.to_owned();
             }
-            let is_followed = remembers_failure || index + 1 < self.sources.len();
+            let is_followed = index + 1 < self.sources.len();
             let needs_errexit = needs_errexit(index, source);
             if needs_errexit {
                 text.insert_str(0, SET_ERREXIT);
@@ -111,12 +74,6 @@ impl Translation {
             } else {
                 body += &text;
             }
-            if remembers_failure && !has_exit {
-                body += REMEMBER_FAILURE;
-            }
-        }
-        if remembers_failure {
-            body = format!("cli_failure=0\n{body}{EXIT_AFTER_FAILURE}");
         }
 
         if let Some(bash) = Shebang::for_later_bash(&self.sources) {
@@ -178,27 +135,21 @@ fn in_subshell(script: &str) -> String {
     format!("(\n{script})\ncli_status=$?\n[ \"$cli_status\" -eq 0 ] || exit \"$cli_status\"\n")
 }
 
-/// Renders a script that consists only of the sessions.
-///
-/// A shell script exits with the status of its last command. So a script with several calls remembers a failure, goes
-/// on as the old tools do, and exits with that failure's status.
-fn standalone(source: &Source, sessions: &[Translated], style: &FailureStyle) -> Rendered {
+/// Renders a script that consists only of the sessions. Unless the translation is a single call, it exits after a
+/// session that has failed.
+fn standalone(source: &Source, sessions: &[Translated], has_other_scripts: bool) -> String {
     // A comment or a blank line is `Same` with no lines. A session that has nothing else needs no call.
     let needs_call = |new: &Translated| new.steps.iter().any(|step| step.new != Rewrite::Same(Vec::new()));
     let has_several_calls = sessions.iter().filter(|new| needs_call(new)).count() > 1;
-    let [on_failure, below] = if has_several_calls { [style.on_failure, style.below] } else { ["", ""] };
+    let on_failure = if has_several_calls || has_other_scripts { EXIT_ON_FAILURE } else { "" };
 
     let todos = source.flagged.iter().filter_map(|(number, reason)| Some(todo(*number, (*reason)?) + "\n"));
     // Without a call, the comments stand in the script itself, where nothing needs a backslash.
     let no_special = "";
     let calls = source.sessions.iter().zip(sessions).map(|(old, new)| {
-        if needs_call(new) { call(old, new, on_failure) + below } else { body(old, new, no_special) }
+        if needs_call(new) { call(old, new, on_failure) } else { body(old, new, no_special) }
     });
-    let mut text: String = todos.chain(calls).collect();
-    if has_several_calls {
-        text = format!("{}=0\n{text}{}", style.variable, style.ending);
-    }
-    Rendered { text, has_exit: has_several_calls }
+    todos.chain(calls).collect()
 }
 
 /// Renders the statement that runs a session, without `sudo` and the surrounding shell code. `on_failure` is empty, or

@@ -1,6 +1,6 @@
 //! Tells commands from passwords, for scripts, pastes and the program's arguments.
 //!
-//! This file has the rules that hold for all tools. `shell::lines` implements [`LineRules`] for each of them.
+//! This file has the rules that hold for all tools. `tools::lines` implements [`LineRules`] for each of them.
 
 use super::redaction::DASHES;
 use super::{PROMPTED, Redact};

@@ -9,7 +9,7 @@ use client::interrupt::Interrupt;
 use super::script::{EchoedBy, Format, Origin, Script, Source, open_file, stdin_echo};
 use super::signals::SignalWatch;
 use super::stream::standard_output;
-use super::terminal::Terminal;
+use super::terminal::{Terminal, TerminalMode};
 use super::{Console, Language, Redact, Verbosity};
 
 /// The source of command lines.
@@ -63,25 +63,6 @@ pub(crate) fn is_at_terminal() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-/// Opens the console for this source and output format. Text sessions on standard input use [`open`]; all others are
-/// scripts.
-///
-/// # Errors
-///
-/// Fails if the terminal's modes cannot be set, or signal handlers cannot be installed.
-pub(crate) fn open_for(
-    lines: Lines,
-    output: Output,
-    language: Language,
-    interrupt: &Interrupt,
-    history: Option<&Path>,
-) -> io::Result<Box<dyn Console>> {
-    match (lines, output) {
-        (Lines::Stdin, Output::Text) => open(language, interrupt, history),
-        (lines, output) => open_script(lines.into_script(&language), output, Verbosity::Normal, interrupt),
-    }
-}
-
 /// Opens the console for a script. If it is quiet, it prints only its commands' text, without prompts and without the
 /// echo of its lines.
 pub(crate) fn open_script(
@@ -124,18 +105,23 @@ pub(crate) fn open(
     language: Language,
     interrupt: &Interrupt,
     history: Option<&Path>,
+    mode: Option<TerminalMode>,
 ) -> io::Result<Box<dyn Console>> {
     if is_at_terminal() {
-        return Ok(Box::new(Terminal::open(language, interrupt.clone(), history)?));
+        return Ok(Box::new(Terminal::open(language, interrupt.clone(), history, mode)?));
     }
     on_standard_output(stdin_script(&language), Format::Text, interrupt)
 }
 
 /// Works like [`open`], for one command from the program's arguments. A terminal's modes and input are left alone
 /// unless that command prompts, so the program can run in the background, or beside other programs.
-pub(crate) fn open_for_command(language: Language, interrupt: &Interrupt) -> io::Result<Box<dyn Console>> {
+pub(crate) fn open_for_command(
+    language: Language,
+    interrupt: &Interrupt,
+    mode: Option<TerminalMode>,
+) -> io::Result<Box<dyn Console>> {
     if is_at_terminal() {
-        return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None)?));
+        return Ok(Box::new(Terminal::open_lazily(language, interrupt.clone(), None, mode)?));
     }
     on_standard_output(stdin_script(&language).with_visible_password_prompts(), Format::Text, interrupt)
 }

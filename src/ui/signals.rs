@@ -101,11 +101,12 @@ impl SignalWatch {
     }
 }
 
-/// Returns whether standard input is readable or closed, without waiting.
-pub(super) fn has_input() -> bool {
+/// Returns whether standard input becomes readable or closed within `timeout`.
+pub(super) fn has_input(timeout: Duration) -> bool {
     let input = io::stdin();
-    let now = Timespec { tv_sec: 0, tv_nsec: 0 };
-    retry_on_intr(|| poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&now))).is_ok_and(|ready| ready > 0)
+    let timeout = Timespec::try_from(timeout).ok();
+    retry_on_intr(|| poll(&mut [PollFd::new(&input, PollFlags::IN)], timeout.as_ref()))
+        .is_ok_and(|ready| ready > 0)
 }
 
 /// Makes [`exit_by_signal`] call `step` before it ends the program. Steps run in the order in which they were added.

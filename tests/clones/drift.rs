@@ -204,7 +204,7 @@ fn run_script(hsms: Cluster, interrupt: Interrupt, lines: String) -> String {
     session.caution = Caution::Taken;
     // An unreachable server is reported in the output.
     if cmu::start_up(&mut session, false, Unreachable::GiveUp) {
-        runner::run(&mut session, runner::OnError::Continue);
+        runner::run(&mut session, runner::OnError::Continue, drop);
     }
     drop(session);
     drop(script);

@@ -7,8 +7,10 @@ use client::cluster::Dial;
 use cloudhsm::internal::cmu::{Caution, OnRefusal};
 use cloudhsm::internal::runner::{self, OnError, Tool};
 use cloudhsm::internal::runner::{Runner, SessionOptions};
-use cloudhsm::internal::ui::{Console, Input};
-use protocol::Secret;
+use cloudhsm::internal::ui::{
+    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputStatus, Message, Place, Progress, Question,
+    Reply,
+};
 
 /// A session on its own thread, which ends at the first command that fails.
 pub(crate) struct Elsewhere {
@@ -40,7 +42,7 @@ impl Elsewhere {
             };
             Runner::existing(dials)
                 .session((tool, None), &mut console, options, |shell| {
-                    runner::run(shell.unwrap(), OnError::Stop)
+                    runner::run(shell.unwrap(), OnError::Stop, drop)
                 })
                 .unwrap();
             console.printed
@@ -69,26 +71,41 @@ impl Elsewhere {
     }
 }
 
-impl Console for RemoteConsole {
-    fn line(&mut self, prompt: &str) -> Input<String> {
+impl ConsoleInput for RemoteConsole {
+    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
+        let Question::Command { .. } = question else { return Reply::Input(Input::Interrupted) };
         self.printed.clear();
         let _ = self.prompts.send(prompt.to_owned());
-        self.lines.recv().map_or(Input::Ended, Input::Given)
+        Reply::Input(self.lines.recv().map_or(Input::Ended, Input::Given))
     }
 
-    fn answer(&mut self, _prompt: &str) -> Input<String> {
-        Input::Interrupted
+    fn notify(&mut self, _: Event<'_>) {}
+
+    fn status(&self) -> InputStatus {
+        InputStatus::default()
     }
 
-    fn secret(&mut self, _prompt: &str) -> Input<Secret> {
-        Input::Interrupted
+    fn place(&self) -> Option<Place> {
+        None
     }
 
-    fn print(&mut self, text: &str) {
-        self.printed.push_str(text);
+    fn progress(&self) -> Option<&Progress> {
+        None
     }
 
-    fn is_lost(&self) -> bool {
-        false
+    fn expects_every_prompt(&self) -> bool {
+        true
+    }
+}
+
+impl ConsoleOutput for RemoteConsole {
+    fn show(&mut self, message: Message<'_>) {
+        if let Message::Text(text) | Message::List(text) = message {
+            self.printed.push_str(text);
+        }
+    }
+
+    fn audience(&self) -> Audience {
+        Audience::default()
     }
 }

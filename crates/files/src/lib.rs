@@ -45,7 +45,7 @@ pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};
 pub use old_copy::{keep_copy, keep_copy_before_write};
-pub use password_line::read_line;
+pub use password_line::{read_descriptor_line, read_line};
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use quoting::{shell_argument, single_quoted};
@@ -59,8 +59,8 @@ pub use stream::TextReader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use update_lock::UpdateLock;
 pub use warning::{
-    line_break_note, password_notes, report_warning, report_warnings_with, warn_of_line_break,
-    whitespace_notes,
+    line_break_note, names_password_source, password_notes, report_warning, report_warnings_with,
+    warn_of_line_break, whitespace_notes,
 };
 
 /// An error reading a file, with the file's path.

@@ -1,24 +1,50 @@
 //! Reads single lines, such as passwords, from files and pipes.
 
-use std::io::{IsTerminal, Read, Seek, SeekFrom};
+use std::fs::File;
+use std::io::{self, IsTerminal, Read, Seek};
+use std::os::fd::RawFd;
 use std::os::unix::fs::FileExt;
+use std::path::Path;
 
+use filedescriptor::FileDescriptor;
 use zeroize::Zeroizing;
 
 use super::AccessError;
 use super::decoder::{Decoder, valid_line};
+use super::descriptor::refuse_unless_inherited;
 
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
 
-/// Reads one line, and returns it with the offset of the next line. A regular file is read from the offset `start`. A
-/// pipe is read from where it is, and the call blocks until a line arrives. Trailing spaces are kept.
+/// Reads the first line of a file, or the next line of a pipe, and blocks until that has arrived. Trailing spaces are
+/// kept.
 ///
 /// # Errors
 ///
 /// Fails if the line is missing, empty, too long or not text, or if the path is a terminal.
-pub fn read_line(path: &str, start: u64) -> Result<(Zeroizing<String>, u64), AccessError> {
+pub fn read_line(path: &str) -> Result<Zeroizing<String>, AccessError> {
     let mut file = super::open(path)?;
+    // On macOS, a path such as `/dev/fd/3` shares its position with the descriptor.
+    if file.metadata()?.is_file() {
+        file.rewind()?;
+    }
+    next_line(file)
+}
+
+/// Reads the next line of a descriptor that the program has inherited, and advances it as the shell's `read` does. So
+/// the next program that gets the descriptor reads the line after it.
+///
+/// # Errors
+///
+/// Fails as [`read_line`] does, and if the program was not given the descriptor.
+pub fn read_descriptor_line(number: u32) -> Result<Zeroizing<String>, AccessError> {
+    refuse_unless_inherited(Path::new(&format!("/dev/fd/{number}")))?;
+    let descriptor = RawFd::try_from(number).map_err(io::Error::other)?;
+    // On Linux, opening that path would start a regular file at its beginning.
+    next_line(FileDescriptor::dup(&descriptor).and_then(|copy| copy.as_file()).map_err(io::Error::other)?)
+}
+
+fn next_line(mut file: File) -> Result<Zeroizing<String>, AccessError> {
     if file.is_terminal() {
         return Err(AccessError::Terminal);
     }
@@ -26,7 +52,6 @@ pub fn read_line(path: &str, start: u64) -> Result<(Zeroizing<String>, u64), Acc
     let mut head = [0; 2];
     if file.metadata()?.is_file() {
         file.read_at(&mut head, 0)?;
-        file.seek(SeekFrom::Start(start))?;
     }
     let mut decoder = Decoder::continuing(&head);
 
@@ -49,25 +74,26 @@ pub fn read_line(path: &str, start: u64) -> Result<(Zeroizing<String>, u64), Acc
     if line.is_empty() {
         return Err(AccessError::Empty);
     }
-    Ok((Zeroizing::new(line.to_owned()), start.saturating_add(length as u64)))
+    Ok(Zeroizing::new(line.to_owned()))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::read_line;
+    use std::os::fd::AsRawFd;
+
+    use super::{read_descriptor_line, read_line};
 
     /// Returns all lines of a file with this content.
     fn lines(content: &[u8]) -> Vec<String> {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("password").to_str().unwrap().to_owned();
         std::fs::write(&path, content).unwrap();
-        let mut start = 0;
-        std::iter::from_fn(|| {
-            let (line, next) = read_line(&path, start).ok()?;
-            start = next;
-            Some(line.to_string())
-        })
-        .collect()
+        let file = std::fs::File::open(&path).unwrap();
+        let number = file.as_raw_fd().try_into().unwrap();
+        let lines: Vec<String> =
+            std::iter::from_fn(|| Some(read_descriptor_line(number).ok()?.to_string())).collect();
+        assert_eq!(read_line(&path).ok().as_deref(), lines.first());
+        lines
     }
 
     #[test]

@@ -54,6 +54,12 @@ pub fn password_notes(password: &str) -> Vec<&'static str> {
     notes
 }
 
+/// Returns whether a password is written like the name of its source, as `$ADMIN_PASSWORD` and `-env=NAME` are.
+#[must_use]
+pub fn names_password_source(password: &str) -> bool {
+    resembles_variable(password) || resembles_option(password)
+}
+
 /// Returns whether a password is only `$CAPITALS` or `${NAME}`. Without braces, lower case would match `$ecret123`.
 fn resembles_variable(password: &str) -> bool {
     let is_name = |name: &str| {

@@ -27,7 +27,9 @@ use crate::runner::{Driver, OnError, SessionArguments, TerminalArguments, code};
 use crate::tools::Tool;
 use crate::tools::advice::misplaced::{Prompt, for_command_line};
 use crate::ui::sanitize::shell_argument;
-use crate::ui::{self, Console, Language, LineRules, Lines, Output, Script, Source, Verbosity};
+use crate::ui::{
+    self, ConsoleInput, Language, LineRules, Lines, Output, Script, Source, StandardInput, Verbosity,
+};
 
 /// The CloudHSM management console
 ///
@@ -176,10 +178,11 @@ impl Arguments {
         } else {
             Lines::Stdin.into_script(language)
         };
-        if self.output == Output::Json && script.reads_standard_input() && io::stdin().is_terminal() {
+        let reads_standard_input = script.status().standard_input != StandardInput::Free;
+        if self.output == Output::Json && reads_standard_input && io::stdin().is_terminal() {
             return Err(ProgramError::JsonAtTerminal);
         }
-        if self.prompt && script.reads_standard_input() {
+        if self.prompt && reads_standard_input {
             return Err(
                 if self.has_script() { PromptError::StandardInput } else { PromptError::NoScript }.into()
             );

@@ -12,14 +12,14 @@ use super::PROGRAM;
 use super::batch::Worker;
 use super::config::ConfigFiles;
 use crate::hsms::dev::{DEFAULT_NODES, TypeArguments};
-use crate::hsms::{ClusterPlan, StandingFaults};
+use crate::hsms::{ClusterKind, ClusterPlan, Lifetime, StandingFaults};
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{Size, with_env};
-use crate::runner::{OnError, Preparation, Printed, Runner, SessionArguments, Setup};
+use crate::runner::{CheckMode, Guard, Policy, Preparation, Printed, Runner, SessionArguments, Setup};
 use crate::tools::kmu::Build;
 use crate::transcript::text_file::TextFile;
-use crate::transcript::{ClusterKind, Finding, FindingKind, Playback};
+use crate::transcript::{Finding, FindingKind, Playback};
 use crate::ui;
 use crate::ui::plural::counted;
 
@@ -51,6 +51,10 @@ pub(super) struct HsmArguments {
 pub(super) struct Hsms {
     source: Source,
     pub(super) arguments: SessionArguments,
+    /// What the run does with output that differs.
+    mode: CheckMode,
+    /// What has gone wrong in all files so far, if they share their HSMs.
+    guard: Guard,
     /// What all files so far have left in effect on a lasting cluster.
     standing_faults: Mutex<StandingFaults>,
 }
@@ -68,7 +72,7 @@ const MAX_PLAYS: usize = 4;
 
 impl HsmArguments {
     /// Reads the files that the arguments name.
-    pub(super) fn load(&self) -> Result<Hsms, ProgramError> {
+    pub(super) fn load(&self, mode: CheckMode) -> Result<Hsms, ProgramError> {
         let source = match ConfigFiles::load(&self.config, None)? {
             Some(files) => Source::Configured(files),
             None => {
@@ -78,7 +82,13 @@ impl HsmArguments {
                 Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)
             }
         };
-        Ok(Hsms { source, arguments: with_env(PROGRAM, self.session), standing_faults: Mutex::default() })
+        Ok(Hsms {
+            source,
+            arguments: with_env(PROGRAM, self.session),
+            mode,
+            guard: Guard::default(),
+            standing_faults: Mutex::default(),
+        })
     }
 
     /// Returns a note if the file's test cluster has another size than `--dev N` asks for. Without the note, a user
@@ -104,25 +114,17 @@ impl HsmArguments {
 }
 
 impl Hsms {
-    /// Returns whether the HSMs accept directives and sample values. Configured HSMs do so only if their configuration
-    /// is in the directory that `CLOUDHSM_CLUSTER_DIR` names, as under `hsmd exec`.
+    /// Returns the kind of cluster on which a file is played.
     pub(super) fn kind(&self) -> ClusterKind {
         match &self.source {
-            Source::Configured(config) if !config.runner().clusters.supports_directives() => {
-                ClusterKind::WithoutDirectives
-            }
-            Source::Configured(_) | Source::Development(..) => ClusterKind::WithDirectives,
+            Source::Configured(config) => config.runner().clusters.kind,
+            Source::Development(..) => ClusterKind::THROW_AWAY,
         }
-    }
-
-    /// Returns whether the HSMs have users and keys to lose.
-    pub(super) fn is_lasting(&self) -> bool {
-        matches!(&self.source, Source::Configured(config) if config.runner().clusters.is_lasting())
     }
 
     /// Says so if a lasting cluster accepts directives. The user may have set the variable only for `hsmd fault`.
     pub(super) fn note_accepted_directives(&self) {
-        if self.is_lasting() && self.kind() == ClusterKind::WithDirectives {
+        if self.kind() == (ClusterKind { lifetime: Lifetime::Lasting, accepts_directives: true }) {
             ui::warn(
                 PROGRAM,
                 &[
@@ -145,7 +147,8 @@ impl Hsms {
     /// Returns whether a run must stop where going on could do harm. That is so on a cluster that keeps its changes,
     /// unless the operator has passed `--on-error continue`.
     pub(super) fn has_safety_stops(&self) -> bool {
-        self.is_lasting() && self.arguments.on_error != Some(OnError::Continue)
+        Policy { lifetime: self.kind().lifetime, given: self.arguments.on_error, ..Policy::default() }
+            .is_protective()
     }
 
     /// Returns the `#! cluster` line that describes the test cluster of a file with this text, or `None` for configured
@@ -215,7 +218,9 @@ impl Hsms {
         match &self.source {
             Source::Configured(config) => {
                 let runner = config.runner();
-                let protection = if runner.clusters.is_temporary() {
+                let protection = if runner.clusters.kind
+                    == (ClusterKind { lifetime: Lifetime::Exec, accepts_directives: true })
+                {
                     overlay()
                 } else {
                     Ok(runner.clusters.protection.clone())
@@ -247,6 +252,10 @@ impl Hsms {
         environment.interrupt = worker.interrupt.clone();
         environment.cancellation = worker.cancellation.clone();
         environment.directory = ui::ScriptDirectory::new(file.directory());
+        if matches!(self.source, Source::Configured(_)) {
+            runner.guard = self.guard.clone();
+        }
+        runner.guard.begin_file(&file.name, runner.policy(Some(self.mode)));
         runner
     }
 }

@@ -71,17 +71,13 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
 
     // Input that is typed before the console is open gets echoed twice: first by the terminal, and then by the console.
     // So open the console before connecting, which takes time.
-    let mut console = match (arguments.output, verbosity) {
+    let console = match (arguments.output, verbosity) {
         // Standard input may be a terminal, which needs another console than a script does.
         (Output::Text, Verbosity::Normal) if !arguments.has_script() => {
-            ui::open(language, &interrupt, history.as_deref())
+            ui::open(language, &interrupt, history.as_deref(), arguments.terminal.terminal)
         }
         (output, verbosity) => ui::open_script(script, output, verbosity, &interrupt),
     }?;
-    if let Some(mode) = arguments.terminal.terminal {
-        console.set_mode(mode);
-    }
-    console.expect_pastes(Tool::Cmu.is_pasted_command());
 
     // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());

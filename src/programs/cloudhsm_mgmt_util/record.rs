@@ -14,11 +14,11 @@ use hsmd::faults::FaultSpec;
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use crate::programs::error::ProgramError;
-use crate::runner::{Directive, Runner, code};
+use crate::runner::{CheckMode, Directive, Runner, code};
 use crate::tools::Tool;
 use crate::transcript::check::{case, verdict};
 use crate::transcript::text_file::TextFile;
-use crate::transcript::{self, ClusterKind, Finding, FindingKind, Kind, Playback, SavedText, StopRule};
+use crate::transcript::{self, Finding, FindingKind, Kind, Playback, SavedText};
 use crate::ui;
 use crate::ui::sanitize::shown_path;
 
@@ -26,7 +26,8 @@ use crate::ui::sanitize::shown_path;
 ///
 /// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
 /// comments are kept. The transcript states the cluster, the setup file and the options that shape its output. Values that
-/// differ from run to run become wildcards, and failed commands are named on standard error. To keep a password out of
+/// differ from run to run become wildcards, and failed commands are named on standard error. If one fails, nothing is printed without
+/// --accept-failures. To keep a password out of
 /// the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
 #[derive(Args)]
 #[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
@@ -37,6 +38,10 @@ pub(super) struct RecordArguments {
 
     #[command(flatten)]
     hsms: HsmArguments,
+
+    /// Print the transcript even if commands fail
+    #[arg(long)]
+    accept_failures: bool,
 
     /// After the setup, start a clone of the test cluster with N HSMs
     #[arg(long, value_name = "N", conflicts_with = "config")]
@@ -60,8 +65,8 @@ pub(super) struct Recording<'a> {
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  the whole script is in the transcript, including commands that failed
-  1  some of its lines were not run, or a fault never fired
+  0  the whole script is in the transcript
+  1  a command failed without --accept-failures, some lines were not run, or a fault never fired
   2  wrong usage, configuration or script";
 
 impl RecordArguments {
@@ -87,11 +92,16 @@ impl RecordArguments {
         transcript::refuse_conflicts(&file.saved.text).map_err(invalid)?;
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
 
-        let hsms = self.hsms.load()?;
+        let hsms = self.hsms.load(if self.accept_failures {
+            CheckMode::AcceptFailures
+        } else {
+            CheckMode::Update
+        })?;
         if let Some(note) = self.hsms.size_note(&hsms, &file) {
             ui::report(&note);
         }
 
+        let accepts_failures = self.accept_failures;
         let mut recorded = None;
         let store_result = |_, ended| {
             if let Ended::Done(done) = ended {
@@ -107,19 +117,36 @@ impl RecordArguments {
 
         let played =
             recorded.ok_or(ProgramError::RecordingInterrupted)?.map_err(|finding| invalid(vec![finding]))?;
-        super::print(&SavedText::read(&played.text).text);
+        Ok(Self::publish(&name, &played, accepts_failures))
+    }
 
-        let failures =
-            played.failures.iter().map(|it| FindingKind::RecordedFailure(it.reason.clone()).at(it.number));
-        let others = played.findings.iter().cloned().map(without_advice_for_check);
-        let findings: Vec<Finding> = failures.chain(verdict::unplayed(&played)).chain(others).collect();
-        for line in case::lines(&name, &findings).lines() {
+    /// Prints the transcript if it may be saved, and the findings. Returns the exit code.
+    fn publish(name: &str, played: &Playback, accepts_failures: bool) -> u8 {
+        let failures = played.failures.iter().map(|it| FindingKind::Failed(it.reason.clone()).at(it.number));
+        let mut findings: Vec<Finding> =
+            failures.chain(verdict::unplayed(played)).chain(played.findings.iter().cloned()).collect();
+        if !played.failures.is_empty() && !accepts_failures {
+            findings.push(FindingKind::NotRecorded.into());
+        }
+
+        // Behind `| tee`, nobody would see the exit code, so such a transcript is not printed at all.
+        let is_unfit = |it: &Finding| {
+            matches!(
+                it.kind,
+                FindingKind::NotRecorded | FindingKind::Withheld(_) | FindingKind::MissedMember(_)
+            )
+        };
+        let is_printed = !findings.iter().any(is_unfit);
+        if is_printed {
+            super::print(&SavedText::read(&transcript::with_masked_comments(&played.text)).text);
+        }
+        for line in case::lines(name, &findings).lines() {
             ui::report(line);
         }
         if let Some(explanation) = &played.failed_start {
             ui::warn(super::PROGRAM, explanation);
         }
-        Ok(if played.unplayed.is_empty() { 0 } else { code::FAILED })
+        if is_printed && played.unplayed.is_empty() { 0 } else { code::FAILED }
     }
 
     fn record(&self, hsms: &Hsms, file: &TextFile, worker: &Worker) -> Result<Playback, Finding> {
@@ -131,11 +158,7 @@ impl RecordArguments {
         let output = stdout_path().filter(|output| output.is_file());
         let destination = output.as_deref().and_then(Path::parent).unwrap_or(file.directory());
         let setup = self.hsms.setup.as_deref();
-        Recording { script: file, setup, directives: &directives, destination }.run(
-            hsms,
-            worker,
-            StopRule::OnRequest,
-        )
+        Recording { script: file, setup, directives: &directives, destination }.run(hsms, worker)
     }
 }
 
@@ -152,12 +175,6 @@ fn stdout_path() -> Option<PathBuf> {
 
     let path = rustix::fs::getpath(io::stdout()).ok()?;
     Some(std::ffi::OsString::from_vec(path.into_bytes()).into())
-}
-
-/// Replaces the finding that advises `--accept-failures`, which only `check` has.
-fn without_advice_for_check(finding: Finding) -> Finding {
-    let FindingKind::DeletionBelowFailure(failed) = finding.kind else { return finding };
-    Finding { kind: FindingKind::DeletionBelowRecordedFailure(failed), ..finding }
 }
 
 /// Looks for passwords in the script, which the transcript would contain too. Fails for a configured cluster, and only
@@ -186,9 +203,9 @@ pub(super) fn reject_passwords(hsms: &HsmArguments, script: &TextFile) -> Result
 impl Recording<'_> {
     /// Runs the script, and returns its transcript, with directives for the cluster, setup and options that have shaped
     /// the output.
-    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker, stop_rule: StopRule) -> Result<Playback, Finding> {
+    pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
-        if hsms.kind() == ClusterKind::WithoutDirectives
+        if !hsms.kind().accepts_directives
             && let Some(error) = transcript::first_test_step(script)
         {
             return Err(error);
@@ -202,7 +219,7 @@ impl Recording<'_> {
                     reason: error.to_string(),
                 })?;
             }
-            transcript::record_sessions(script, runner, stop_rule)
+            transcript::record_sessions(script, runner)
         };
         // What a command writes to `/dev/stdout` would be printed above the transcript, in clear even if it is a key.
         let protection = Protection::default().with_stdout_rule(StdoutRule::Refuse);

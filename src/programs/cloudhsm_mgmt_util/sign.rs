@@ -69,7 +69,7 @@ fn load_private_key(path: &str) -> Result<PrivateKey, ProgramError> {
 
 fn prompt_for_passphrase(path: &str) -> Result<Secret, ProgramError> {
     let interrupt = Interrupt::default();
-    let mut console = ui::open(Tool::Cmu.language(&CompletionData::default()), &interrupt, None)?;
+    let mut console = ui::open_for_command(Tool::Cmu.language(&CompletionData::default()), &interrupt, None)?;
     match console.secret(&format!("Enter pass phrase for {path}:")) {
         Input::Given(secret) => Ok(secret),
         Input::Interrupted | Input::Ended => Err(ProgramError::NoPassphrase { path: path.to_owned() }),

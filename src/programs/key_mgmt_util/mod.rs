@@ -217,19 +217,15 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     // opened first.
     let history = arguments.terminal.history(PROGRAM);
     let language = Tool::Kmu.language(&CompletionData::default());
-    let console = if matches!(source, Source::Single(_)) {
-        ui::open_for_command(language, &interrupt)
-    } else {
-        ui::open_for(source.lines()?, Output::Text, language, &interrupt, history.as_deref())
-    };
-    let mut console = console?;
-    if let Some(mode) = arguments.terminal.terminal {
-        console.set_mode(mode);
-    }
+    let mode = arguments.terminal.terminal;
+    let console = match source.lines()? {
+        _ if matches!(source, Source::Single(_)) => ui::open_for_command(language, &interrupt, mode),
+        Lines::Stdin => ui::open(language, &interrupt, history.as_deref(), mode),
+        lines @ Lines::Named { .. } => {
+            ui::open_script(lines.into_script(&language), Output::Text, Verbosity::Normal, &interrupt)
+        }
+    }?;
     let is_at_terminal = matches!(source, Source::Stdin) && ui::is_at_terminal();
-    if is_at_terminal {
-        console.expect_pastes(Tool::Kmu.is_pasted_command());
-    }
 
     let Target { runner, minimum_nodes, console_config } = open_target(arguments, config)?;
     session.minimum_nodes.get_or_insert(minimum_nodes);
@@ -409,7 +405,7 @@ fn warn_of_unlisted_hsms(session: &mut Session<'_>, config: &Config, path: &Path
 
 /// Runs the command of `singlecmd`, disconnects, and returns the exit code.
 fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
-    session.console.begin_command();
+    session.console.notify(ui::Event::CommandBegins);
     let outcome = single.run(session);
     session.disconnect();
     match outcome {
@@ -419,7 +415,7 @@ fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
             Outcome::Failed | Outcome::Partial | Outcome::Without | Outcome::Different | Outcome::Unreached,
         ) => FAILED,
         // The command has succeeded, but its input or output has failed.
-        Some(Outcome::Done | Outcome::Quit) if session.console.is_lost() => FAILED,
+        Some(Outcome::Done | Outcome::Quit) if session.console.status().is_lost => FAILED,
         Some(Outcome::Done | Outcome::Quit) => 0,
     }
 }

@@ -2,39 +2,41 @@
 //! error.
 
 use super::{
-    CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,
-    parse, text, without_quoted_secrets,
+    CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, first_words,
+    leading_dash_tip, parse, text, without_quoted_secrets,
 };
+use crate::tools::grammar::nearest;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::tools::{self, state};
+use crate::tools::{self, Bearing, Restrictions, state};
 use crate::ui::sanitize::{PASSWORD_PROMPT, escaped, split_trigger_words};
-use crate::ui::{Console, Input, redact_every_word};
+use crate::ui::{Console, Input, Question, Reader, redact_every_word};
 use client::Coverage;
 
 impl tools::Session for Session<'_> {
-    fn prompt(&self) -> String {
-        Session::prompt(self)
-    }
-
-    fn state(&mut self) -> String {
-        state::summary(self.login_name(), &self.shown_cluster().unavailable_members(), "server")
-    }
-
     fn console(&mut self) -> &mut dyn Console {
         self.console
     }
 
-    fn begin(&mut self) {
+    fn read_line(&mut self) -> Input<String> {
         self.interrupt.clear();
+        let state = state::summary(self.login_name(), &self.shown_cluster().unavailable_members(), "server");
+        let (prompt, editing_prompt) = (self.prompt(), self.prompt_with_line_editing());
+        self.console.ask(&prompt, Question::Command { state: &state, editing_prompt: &editing_prompt })
     }
 
-    fn read_line(&mut self, prompt: &str) -> Input<String> {
-        let with_line_editing = self.prompt_with_line_editing();
-        let prompt = self.console.select_prompt(prompt, &with_line_editing);
-        self.console.line(prompt)
+    fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {
+        let outcome = self.run_whole_command(line, &restrictions);
+        self.result.finish(outcome)
     }
 
-    fn run_line(&mut self, line: &str) -> Outcome {
+    fn say_goodbye(&mut self) {
+        self.disconnect();
+    }
+}
+
+impl Session<'_> {
+    /// Runs the command that begins with this line.
+    fn run_whole_command(&mut self, line: &str, restrictions: &Restrictions) -> Outcome {
         let Some(line) = self.read_whole_command(line) else { return Outcome::Failed };
         if line.trim().is_empty() {
             return Outcome::Done;
@@ -44,6 +46,12 @@ impl tools::Session for Session<'_> {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
                 let _span = tracing::debug_span!("command", name = %command_name_in(&line)).entered();
+                self.result.bearing = command.bearing();
+                if let Some(reason) = restrictions.on(command.step()) {
+                    self.result
+                        .fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command_name_in(&line)));
+                    return self.fail(CliError::new(reason));
+                }
                 // A session that was given its own login variables, such as `CLOUDHSM_PIN`, logs in for each line.
                 if !self.variables.is_empty()
                     && let Err(failure) = self.log_in_for(&command, cluster_id.as_deref())
@@ -65,33 +73,18 @@ impl tools::Session for Session<'_> {
         }
     }
 
-    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
-        self.result.finish(outcome)
-    }
-
-    fn say_goodbye(&mut self) {
-        self.disconnect();
-    }
-}
-
-impl Session<'_> {
-    /// Marks the start of a command that runs outside the command loop. See [`Console::begin_command`].
-    pub fn begin_command(&mut self) {
-        self.console.begin_command();
-    }
-
     /// Returns the command that begins with this line, or `None` if its end does not arrive. A line that ends with a
     /// backslash continues on the next line, unless the line may be a password.
     fn read_whole_command(&mut self, first_line: &str) -> Option<String> {
         let mut line = first_line.to_owned();
-        if self.console.masks_line() {
+        if self.console.status().is_masked {
             return Some(line);
         }
 
         while let Some(beginning) = line.strip_suffix('\\') {
-            match self.console.continuation_line("> ", beginning) {
+            match self.console.ask("> ", Question::Continuation(beginning)) {
                 Input::Given(next) => line = format!("{beginning}{next}"),
-                Input::Ended if self.console.ended_by().is_none() && !self.console.is_lost() => {
+                Input::Ended if self.console.status().signal.is_none() && !self.console.status().is_lost => {
                     self.console
                         .warn("The command was not run, because no line follows its final backslash.");
                     return None;
@@ -113,22 +106,25 @@ impl Session<'_> {
         // If the line is a command of the old tools, the error has a tip that says what to do here instead.
         let tip = error.successor.take();
         // The error may quote a word. If the whole line may be a password, use the error for a line of stars instead.
-        let is_masked = self.console.masks_line();
+        let is_masked = self.console.status().is_masked;
         if is_masked && let Err(masked) = parse(&redact_every_word(line)) {
             error = masked;
         }
 
+        let reader = self.console.audience().reader;
         // Programs that parse standard output expect only JSON there.
-        let prints_error = !self.console.prints_only_answers();
+        let prints_error = reader != Reader::Parser;
         if prints_error {
             // The output of a script is often logged, so quoted words that may be a password are left out of it.
-            let is_script = self.console.has_diagnostics()
-                && !self.console.has_person()
-                && !self.console.is_aws_compatible();
-            let text = if is_script { &without_quoted_secrets(&error.text, line) } else { &error.text };
-            self.console.print(&split_triggers_in_tip(self.console, text, tip.as_deref()));
+            let text =
+                if reader == Reader::Log { &without_quoted_secrets(&error.text, line) } else { &error.text };
+            self.console.print(&split_triggers_in_tip(reader, text, tip.as_deref()));
         }
 
+        // Only the first word counts, because a label or a name may contain any word.
+        let first_word = line.split_whitespace().next().unwrap_or_default();
+        let meant = nearest(first_word, first_words()).unwrap_or_default();
+        self.result.bearing = Bearing::of_unknown(first_word, meant);
         let summary = error.summary(line);
         self.console.report_failure(&summary.message);
         self.result.error = Some(summary);
@@ -169,9 +165,9 @@ impl Session<'_> {
 ///
 /// An expect script that drives the terminal may take the word `password` for a prompt, and type its password. The tip
 /// can contain that word, as in `user change-password`. If such a script may be reading, a backslash splits the word.
-fn split_triggers_in_tip(console: &dyn Console, text: &str, tip: Option<&str>) -> String {
+fn split_triggers_in_tip(reader: Reader, text: &str, tip: Option<&str>) -> String {
     match tip {
-        Some(tip) if console.is_aws_compatible() && console.has_diagnostics() => {
+        Some(tip) if reader == Reader::Expect => {
             text.replace(tip, &split_trigger_words(tip, &[PASSWORD_PROMPT]))
         }
         Some(_) | None => text.to_owned(),

@@ -11,7 +11,7 @@ use crate::ui::{Completion, Language};
 
 /// Returns the terminal's hooks for this tool.
 #[must_use]
-pub(crate) fn language() -> Language {
+pub(crate) fn language(is_pasted_command: fn(&str) -> bool) -> Language {
     Language {
         redact,
         is_answer: |_| false,
@@ -19,6 +19,7 @@ pub(crate) fn language() -> Language {
         is_kept: |line| {
             accepts(line) && !has_password(line) && redact(line) == line && !line.contains(char::is_control)
         },
+        is_pasted_command,
         complete: Rc::new(complete),
         hint: |_| None,
     }

@@ -31,6 +31,8 @@ mod user;
 
 use clap::Subcommand;
 
+use crate::tools::{Bearing, Step};
+
 pub(crate) use grammar::{accepts, command_name, command_name_in, first_words, is_command, names_command};
 pub(crate) use language::language;
 pub use line::Line;
@@ -76,6 +78,31 @@ impl Command {
             Self::User(command) => command.is_public(),
             Self::Quorum(command) => command.is_public(),
             Self::Logout | Self::Key(_) | Self::Crypto(_) => false,
+        }
+    }
+
+    /// Returns what the command does to the HSMs.
+    fn step(&self) -> Step {
+        match self {
+            Self::Key(command) => command.step(),
+            Self::User(command) => command.step(),
+            Self::Cluster(cluster::Command::Activate { .. }) => Step::Change,
+            Self::Logout
+            | Self::Crypto(_)
+            | Self::Quorum(quorum::Command::TokenSign(quorum::TokenSign::List)) => Step::Read,
+            _ if self.is_public() => Step::Read,
+            _ => Step::Change,
+        }
+    }
+
+    /// Returns what depends on the command's success, unless the way in which it fails says otherwise.
+    fn bearing(&self) -> Bearing {
+        match self {
+            Self::Login(_) => Bearing::Login,
+            // An activation fails if it is repeated. If the cluster has not been activated, the next login fails.
+            Self::Logout | Self::Cluster(cluster::Command::Activate { .. }) => Bearing::Nothing,
+            _ if self.step() == Step::Delete => Bearing::Nothing,
+            _ => Bearing::Deletions,
         }
     }
 

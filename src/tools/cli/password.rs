@@ -4,6 +4,7 @@ use std::convert::Infallible;
 
 use super::response::CliError;
 use super::session::Session;
+use crate::tools::passwords::{PasswordOrigin, check_new_password};
 use crate::ui::{Input, ask_password};
 use protocol::Secret;
 
@@ -23,6 +24,8 @@ pub(super) fn current(session: &mut Session<'_>, given: Option<Secret>) -> Resul
 
 /// Returns a valid new password, prompting for it twice if necessary.
 pub(super) fn new(session: &mut Session<'_>, given: Option<Secret>) -> Result<Secret, CliError> {
+    let origin =
+        if given.is_some() { PasswordOrigin::Command } else { PasswordOrigin::of_prompt(session.console) };
     let password = match given {
         Some(given) => given,
         None => {
@@ -33,6 +36,8 @@ pub(super) fn new(session: &mut Session<'_>, given: Option<Secret>) -> Result<Se
             password
         }
     };
+    check_new_password(password.expose(), origin, "to set it anyway, enter it at the prompt")
+        .map_err(|flaw| CliError(format!("Nothing was changed, as {flaw}")))?;
     files::warn_of_line_break(password.expose());
     // This tool is stricter than the HSMs, which also accept a password of seven characters, or with a colon.
     let has_valid_length = (8..=32).contains(&password.expose().chars().count());

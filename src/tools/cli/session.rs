@@ -10,8 +10,8 @@ use tokio::runtime::Runtime;
 use super::response::CliError;
 use crate::tools::advice::start_advice_after;
 use crate::tools::outcome::CommandResult;
-use crate::ui::Console;
 use crate::ui::waiting::watched;
+use crate::ui::{Console, Message};
 use client::cluster::{Dial, LoggedInUser};
 use client::interrupt::Interrupt;
 use client::{Client, Connection, Coverage, Error, Settings};
@@ -214,7 +214,7 @@ impl<'a> Session<'a> {
         let mut pending_names =
             || pending.names(|number, dial| format!("server {number}({})", dial.hostname));
         watched(&self.runtime, work(&mut self.current.cluster), |waited| {
-            self.console.still_waiting(waited, &mut pending_names);
+            self.console.show(Message::Waiting(waited, &mut pending_names));
         })
     }
 
@@ -264,7 +264,7 @@ impl<'a> Session<'a> {
     /// have ended the logins.
     pub(crate) fn disconnect(&mut self) {
         // The interrupt that the signal raised may have been cleared since, as it is before each prompt.
-        if self.console.ended_by().is_some() {
+        if self.console.status().signal.is_some() {
             self.interrupt.raise();
         }
         let entries = [&mut self.current].into_iter().chain(&mut self.others);

@@ -3,79 +3,61 @@
 //!
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
-use super::intended_selection::intended_selection;
+use super::bearing::bearing;
 use super::{COMMANDS, Command, Session};
 use crate::tools::advice::misplaced::{self, Prompt};
 use crate::tools::grammar::{LookupError, split};
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::tools::{self, state};
+use crate::tools::{self, Bearing, Restrictions, state};
 use crate::ui::{Console, Input, redact_complete_line, redact_every_word};
 
 impl tools::Session for Session<'_> {
-    fn prompt(&self) -> String {
-        Session::prompt(self)
-    }
-
-    fn state(&mut self) -> String {
-        let scope = self.scope();
-        state::of_servers(self, &scope, "server")
-    }
-
     fn console(&mut self) -> &mut dyn Console {
         self.console
     }
 
-    fn begin(&mut self) {
-        self.descriptors.has_just_failed = false;
-        Session::begin(self);
-    }
-
-    fn read_line(&mut self, prompt: &str) -> Input<String> {
-        Session::read_line(self, prompt)
+    fn read_line(&mut self) -> Input<String> {
+        self.interrupt.clear();
+        self.tally.clear();
+        self.remark = None;
+        let scope = self.scope();
+        let state = state::of_servers(self, &scope, "server");
+        self.read_line_beside(&state)
     }
 
     /// Ignores blank lines.
-    fn run_line(&mut self, line: &str) -> Outcome {
-        let Some((word, arguments)) = split(line) else { return Outcome::Done };
-        self.descriptors.was_read_by_command = false;
-        if let Some(command) = intended_selection(line, &self.prompt()) {
-            self.assume_selection_fails(command);
-        }
+    fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {
+        let Some((word, arguments)) = split(line) else { return CommandResult::default() };
+        self.has_read_descriptor = false;
+        self.restrictions = restrictions;
 
         let (name, outcome) = match COMMANDS.find(word) {
             Ok(command) => {
                 // `COMMAND -h` becomes `help COMMAND`.
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
-                (command.name, run_and_log(self, command, arguments, line))
+                let outcome = run_and_log(self, command, arguments, line);
+                self.result.bearing = bearing(self, command, arguments, outcome);
+                (command.name, outcome)
             }
             Err(unknown) => {
                 report_unknown_command(self, &unknown, word, line);
+                self.result.bearing = Bearing::of_unknown(line, &unknown.without_word());
                 ("", Outcome::Failed)
             }
         };
 
-        // An unknown command may be a misspelling of a command that takes a password.
-        let may_take_password = COMMANDS.get(word).is_none_or(|command| command.secret().is_some());
-        if !outcome.is_success() && may_take_password && !self.descriptors.was_read_by_command {
-            self.skip_unread_password(arguments);
+        if !outcome.is_success() && !self.has_read_descriptor {
+            self.skip_unread_password(line);
         }
 
         // With `--output json`, this prints the line's JSON record.
         self.record(name, &mask_stray_password(self, line), outcome);
-        outcome
-    }
-
-    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
-        self.descriptors.has_just_failed = outcome.is_failure();
         self.result.finish(outcome)
     }
 
     fn skip_line(&mut self) {
-        if let Some(line) = self.console.rejected_line() {
+        if let Some(line) = self.console.status().rejected {
             self.skip_unread_password(line.expose());
-            if let Some(command) = intended_selection(line.expose(), &self.prompt()) {
-                self.assume_selection_fails(command);
-            }
         }
         self.record("", "", Outcome::Failed);
     }
@@ -83,7 +65,6 @@ impl tools::Session for Session<'_> {
     fn say_goodbye(&mut self) {
         self.print_unless_quiet("disconnecting from servers, please wait...\n");
         self.disconnect();
-        self.descriptors.warn_of_unread_lines();
     }
 }
 
@@ -114,7 +95,7 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
     // The line may have been pasted with the prompt of another mode, as in `server0>listUsers`. A hint then says how to
     // enter that mode, where the line editor would strip the prompt. Without the line editor, the line would fail in
     // that mode too, so the hint is left out.
-    let has_line_editing = session.console.screen().is_some();
+    let has_line_editing = session.console.audience().screen.is_some();
     let other_mode_hint =
         if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
     if let Some(mut advice) = other_mode_hint
@@ -137,7 +118,7 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word
 /// Returns `text`, which is all or part of the line that was just read. A script may have a password on a line where
 /// a command is expected. If the console suspects that of this line, this function returns stars instead.
 fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
-    if session.console.masks_line() { redact_every_word(text) } else { text.to_owned() }
+    if session.console.status().is_masked { redact_every_word(text) } else { text.to_owned() }
 }
 
 fn redact_passwords(line: &str) -> String {

@@ -20,6 +20,7 @@
 
 mod advice;
 mod arguments;
+mod bearing;
 mod caution;
 mod command;
 mod commands;
@@ -29,12 +30,10 @@ mod dispatch;
 mod failure;
 mod failure_summary;
 mod fan_out;
-mod intended_selection;
 mod json;
 mod prompt;
 mod run;
 mod second_factor;
-mod selection;
 mod session;
 mod startup;
 mod stop;
@@ -43,14 +42,13 @@ mod tally;
 mod transfer;
 
 pub(crate) use super::outcome::Outcome;
+pub(crate) use arguments::password::descriptor_in;
 pub(crate) use command::{Action, Command};
 pub use commands::COMMANDS;
 pub(crate) use commands::enable_e2e::{limited_lines, trusted_lines};
 pub(crate) use commands::help::help;
 pub use commands::help::{page, permission_lines, successor_line};
-pub(crate) use intended_selection::intended_selection;
 pub(crate) use prompt::is_answer;
-pub(crate) use selection::{AfterFailedSelection, SelectionCommand};
 pub use session::{Caution, OnRefusal, Session};
 pub use startup::start_up;
 pub(crate) use stop::Stop;

@@ -1,7 +1,7 @@
 //! Multiple-choice prompts. The answer comes from a command-line option, a person, or the next line of a script.
 
 use super::{COMMANDS, Caution, Tally};
-use crate::ui::{Console, Input, Verbosity};
+use crate::ui::{Console, Input, Question, Verbosity};
 use client::cluster::Choice;
 
 /// A prompt with a fixed set of answers, each of which maps to a `T`.
@@ -16,8 +16,8 @@ pub(super) struct Prompt<T: 'static> {
 
 /// An answer, which can be given as its letter or its word.
 #[derive(Clone, Copy)]
-struct PromptAnswer<T> {
-    letter: &'static str,
+pub(super) struct PromptAnswer<T> {
+    pub(super) letter: &'static str,
     word: &'static str,
     value: T,
 }
@@ -76,7 +76,8 @@ pub(super) const RETRY_ROLL_BACK_IGNORE: Prompt<Choice> = Prompt {
 const YES: PromptAnswer<Confirmed> = PromptAnswer { letter: "y", word: "yes", value: Confirmed::Yes };
 const NO: PromptAnswer<Confirmed> = PromptAnswer { letter: "n", word: "no", value: Confirmed::No };
 const RETRY: PromptAnswer<Choice> = PromptAnswer { letter: "R", word: "retry", value: Choice::Retry };
-const IGNORE: PromptAnswer<Choice> = PromptAnswer { letter: "I", word: "ignore", value: Choice::LeaveOut };
+pub(super) const IGNORE: PromptAnswer<Choice> =
+    PromptAnswer { letter: "I", word: "ignore", value: Choice::LeaveOut };
 const ABORT: PromptAnswer<Choice> = PromptAnswer { letter: "A", word: "abort", value: Choice::Stop };
 const ROLL_BACK: PromptAnswer<Choice> = PromptAnswer { letter: "B", word: "rollback", value: Choice::Stop };
 
@@ -96,7 +97,10 @@ impl<T: Copy + PartialEq> Prompt<T> {
                 && CONTINUE.parse(line).is_some_and(|answer| answer.value == Confirmed::Yes)
         };
         loop {
-            match console.choose_skipping(self.text, &|line| self.parse(line).is_some(), &is_leftover) {
+            match console.choose(
+                self.text,
+                Question::Choice { is_answer: &|line| self.parse(line).is_some(), is_leftover: &is_leftover },
+            ) {
                 None => {
                     // The script's next line is not an answer. Print the safe answer as if the script had given it, so
                     // that the output can be replayed.
@@ -116,8 +120,8 @@ impl<T: Copy + PartialEq> Prompt<T> {
                 }
                 Some(Input::Ended) => {
                     let is_confirmation = self.text == CONTINUE.text;
-                    // `ended_by` returns a signal that has ended the input, in which case the script is not at fault.
-                    if is_confirmation && console.ended_by().is_none() {
+                    // If a signal has ended the input, the script is not at fault.
+                    if is_confirmation && console.status().signal.is_none() {
                         console.report_failure("to confirm, put y on the next line, or pass --yes");
                     }
                     return Err(self.record_unanswered(tally, PromptError::Ended));

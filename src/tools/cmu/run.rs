@@ -12,6 +12,7 @@ use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
+use crate::tools::Step;
 use crate::tools::grammar::{PROMPTED, Permission, UsageError};
 use crate::tools::outcome::ErrorKind;
 use protocol::Secret;
@@ -52,6 +53,16 @@ impl Session<'_> {
         outcome
     }
 
+    /// Fails if the running command may not make its change. Call this after the command's prompts, so that a script's
+    /// answers are not read as commands.
+    pub(super) fn check_restrictions(&mut self) -> Result<(), Stop> {
+        let name = self.running.as_ref().map_or("", |running| running.name);
+        let step = if name == "deleteUser" { Step::Delete } else { Step::Change };
+        let Some(reason) = self.restrictions.on(step) else { return Ok(()) };
+        self.core.result.fail(ErrorKind::Withheld, &format!("{name} failed: {reason}"));
+        Err(Stop::failed(reason))
+    }
+
     /// Explains how to leave limited commands mode, if the session has started in it. A server is in that mode while it
     /// is connected, but has not proved that it belongs to the cluster.
     pub fn hint_at_limited_mode(&mut self) {
@@ -62,7 +73,7 @@ impl Session<'_> {
 
     /// If only the password is missing and a person is typing, appends `-hpswd`, which makes the command prompt for it.
     fn with_password_prompt<'l>(&self, command: &Command, arguments: &'l str) -> Cow<'l, str> {
-        let may_prompt = self.console.has_person() && missing_type(command, arguments).is_none();
+        let may_prompt = self.console.audience().is_person() && missing_type(command, arguments).is_none();
         match COMMANDS.read(command, arguments) {
             Err(UsageError::Missing(what)) if what == PASSWORD.what && may_prompt => {
                 format!("{arguments} {PROMPTED}").into()
@@ -78,7 +89,7 @@ impl Session<'_> {
         let cause = usage_cause(command, arguments, usage);
         // `cause` differs from `usage` only if the user type is missing. The parser then says that the last argument is
         // missing, and saved transcripts and expect scripts rely on that text. So only a person is shown `cause`.
-        let shown = if self.console.has_person() { cause } else { usage };
+        let shown = if self.console.audience().is_person() { cause } else { usage };
 
         self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
         self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
@@ -97,8 +108,10 @@ impl Session<'_> {
         self.console.print(&stop.text(name));
         // The tally has each server's result, and so can tell a plain failure from a partial success, for example.
         let outcome = self.tally.refine(stop, &self.scope());
+        let kind =
+            if matches!(stop, Stop::MissedMembers) { ErrorKind::MissedMembers } else { ErrorKind::Execution };
         for line in summarize_failure(name, stop, outcome, &self.tally) {
-            self.fail(ErrorKind::Execution, &line);
+            self.fail(kind, &line);
         }
 
         if matches!(stop, Stop::Unchanged) {

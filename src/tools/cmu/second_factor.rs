@@ -11,7 +11,7 @@ use super::{COMMANDS, Session, Stop, SyntaxCheck, is_answer};
 use crate::signing::authdata::{AuthData, AuthDataError, must_be_free};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::ui::sanitize::shell_argument;
-use crate::ui::{Console, Input};
+use crate::ui::{ConsoleInput, Input, Question};
 use client::cluster::PreparedRequest;
 use protocol::Operation;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor};
@@ -94,7 +94,10 @@ impl AuthFile {
         session
             .console
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
-        let answer = match session.console.choose_skipping(FILE_PROMPT, &is_path, &is_leftover) {
+        let answer = match session
+            .console
+            .choose(FILE_PROMPT, Question::Choice { is_answer: &is_path, is_leftover: &is_leftover })
+        {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
             None => {
@@ -118,7 +121,10 @@ impl AuthFile {
         let is_leftover = |line: &str| is_answer(line) && !is_option_path(line);
 
         check.unanswered_path = None;
-        match check.script.choose_skipping(FILE_PROMPT, &is_path, &is_leftover) {
+        match check
+            .script
+            .choose(FILE_PROMPT, Question::Choice { is_answer: &is_path, is_leftover: &is_leftover })
+        {
             Some(Input::Given(_)) => Ok(()),
             Some(Input::Interrupted | Input::Ended) => Err(Stop::failed(NOT_SIGNED)),
             None => Err(Stop::failed(NO_FILE_NAME)),

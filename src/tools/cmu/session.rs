@@ -16,16 +16,15 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::advice::refused_login::RefusedLogins;
-use super::arguments::descriptors::PasswordDescriptors;
 use super::arguments::key_source::KeySource;
 use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
 use super::compare::RecentUsers;
 use super::fan_out::replication::ReplicationNotes;
-use super::selection::SelectionGuard;
 use super::{Stop, Tally};
+use crate::tools::Restrictions;
 use crate::tools::grammar::CompletionData;
 use crate::tools::sdk3::{IssuedToken, SessionCore};
-use crate::ui::{CarryOver, Console, Input, without_log};
+use crate::ui::{CarryOver, Console, Input, Question, Reader, without_log};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
 };
@@ -95,10 +94,10 @@ pub struct Session<'a> {
     pub(crate) asks_despite_ignore: bool,
     /// Whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
     pub(crate) is_activated_by_exec: bool,
-    /// The position of the next password in each file descriptor that `-fd` has named.
-    pub(crate) descriptors: PasswordDescriptors,
-    /// Holds back a script's changes after a failed `server` or `exit` command.
-    pub(crate) selection: SelectionGuard,
+    /// Whether the current command has tried to read a password from a descriptor.
+    pub(super) has_read_descriptor: bool,
+    /// What the current line may not do.
+    pub(super) restrictions: Restrictions,
     /// Tells a script which server its current file has selected.
     pub(crate) carry_over: CarryOver,
     /// The quorum tokens that this session has obtained, each with the file that it was written to.
@@ -158,8 +157,8 @@ impl<'a> Session<'a> {
             on_refusal: OnRefusal::Ask,
             asks_despite_ignore: false,
             is_activated_by_exec: false,
-            descriptors: PasswordDescriptors::default(),
-            selection: SelectionGuard::default(),
+            has_read_descriptor: false,
+            restrictions: Restrictions::default(),
             carry_over: CarryOver::default(),
             tokens: Vec::new(),
             remark: None,
@@ -263,20 +262,15 @@ impl<'a> Session<'a> {
         self.known = known;
     }
 
-    /// Prints the prompt and reads a command line.
-    pub fn read_line(&mut self, prompt: &str) -> Input<String> {
+    /// Prints the prompt and reads a command line. `state` is what a terminal shows beside the prompt.
+    pub(super) fn read_line_beside(&mut self, state: &str) -> Input<String> {
         self.known.start_line(self.pinned);
-        let scope = self.scope();
+        let (scope, prompt) = (self.scope(), self.prompt());
         let SessionCore { cluster, console, .. } = &mut self.core;
         // Tab may list keys while the line is typed, and needs the cluster's connections for that.
-        self.key_source.lend(cluster, scope, || console.line(prompt))
-    }
-
-    /// Starts a command, by clearing the previous one's results and any interrupt.
-    pub fn begin(&mut self) {
-        self.interrupt.clear();
-        self.tally.clear();
-        self.remark = None;
+        self.key_source.lend(cluster, scope, || {
+            console.ask(&prompt, Question::Command { state, editing_prompt: &prompt })
+        })
     }
 
     /// Reconnects to each server in `scope` that has lost its connection.
@@ -314,8 +308,8 @@ impl<'a> Session<'a> {
     fn log_in_again(&mut self, number: usize) -> Option<LoggedInUser> {
         let server = self.server(number)?;
         let awaits_login = server.is_connected() && server.is_trusted() && server.login().is_none();
-        let should_repeat_login =
-            self.console.repeats_logins() && self.running.as_ref().is_some_and(|running| !running.is_login);
+        let should_repeat_login = self.console.audience().repeats_logins
+            && self.running.as_ref().is_some_and(|running| !running.is_login);
         let has_kept_login = self.cluster.kept_login(number).is_some();
         if !has_kept_login || !awaits_login || !should_repeat_login || self.interrupt.is_raised() {
             return None;
@@ -375,7 +369,7 @@ impl<'a> Session<'a> {
 
     /// Returns whether to send requests that only serve a hint or a warning.
     pub(super) fn wants_diagnostics(&self) -> bool {
-        self.console.has_diagnostics() && !self.interrupt.is_raised()
+        self.console.audience().reader != Reader::Itself && !self.interrupt.is_raised()
     }
 
     /// Returns the server with this number.

@@ -10,7 +10,7 @@ use super::second_factor::path_in;
 use super::{COMMANDS, Caution, Outcome, Stop, Tally, caution};
 use crate::tools::grammar::split;
 use crate::tools::sdk3::secret_word;
-use crate::ui::{Console, Script, Verbosity};
+use crate::ui::{ConsoleOutput, Script, Verbosity};
 
 /// The state of a syntax check, which [`Action::check`](super::Action::check) gets in place of a session.
 pub struct SyntaxCheck {

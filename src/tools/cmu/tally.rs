@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::Stop;
-use super::prompt::AnswerSource;
+use super::prompt::{AnswerSource, IGNORE};
 use crate::tools::outcome::Outcome;
 use client::cluster::ServerError;
-use protocol::{Operation, Reply};
+use protocol::{Operation, Refusal, Reply};
 
 /// The current command's results, with one row for each server that it has contacted or has information about.
 #[derive(Default)]
@@ -19,6 +19,8 @@ pub struct Tally {
     extra: Map<String, Value>,
     /// The command's prompts with their answers, as JSON objects.
     prompts: Vec<Value>,
+    /// Whether the answer to the last prompt was Ignore.
+    was_ignored: bool,
     /// The reasons why responses were unusable, such as a key that lacks the requested attribute.
     unusable: BTreeMap<usize, String>,
     /// If a server's response was lost, its row keeps that error. This map then has the failure of its last retry.
@@ -99,6 +101,7 @@ impl Tally {
         self.rows.clear();
         self.extra.clear();
         self.prompts.clear();
+        self.was_ignored = false;
         self.unusable.clear();
         self.failed_retries.clear();
         self.is_repetition = false;
@@ -137,6 +140,18 @@ impl Tally {
     /// Returns whether an identical command has made the change earlier, on some server.
     pub(super) fn is_repetition(&self) -> bool {
         self.is_repetition
+    }
+
+    pub(super) fn was_ignored(&self) -> bool {
+        self.was_ignored
+    }
+
+    /// Returns whether each server in `scope` has given this refusal, has succeeded, or may be skipped.
+    pub(super) fn has_failed_only_by(&self, refusal: Refusal, scope: &[usize]) -> bool {
+        scope.iter().all(|number| match self.row(*number) {
+            Some(Row::Failed(failure)) => *failure == ServerError::Refused(refusal) || self.can_skip(failure),
+            row => row.is_some_and(Row::is_done),
+        })
     }
 
     /// Returns the result on a server, or `None` if the command did not reach it.
@@ -202,6 +217,7 @@ impl Tally {
 
     /// Records a prompt and its answer.
     pub(super) fn record_prompt(&mut self, prompt: &str, answer: &str, source: AnswerSource) {
+        self.was_ignored = answer == IGNORE.letter;
         let answered_by = match source {
             AnswerSource::Input => "input",
             AnswerSource::Option => "option",

@@ -57,13 +57,19 @@ pub struct Permission {
     pub access: Access,
     /// The command's quorum service, that is, the class of operations that decides which approvals it needs.
     pub service: Option<Service>,
+    /// Whether the operation changes the HSMs.
+    pub(crate) is_change: bool,
 }
 
 impl Permission {
     /// Returns the permission of the operation that a command performs.
     #[must_use]
     pub const fn of<O: Operation>() -> Self {
-        Self { access: O::ACCESS, service: O::SERVICE }
+        Self {
+            access: O::ACCESS,
+            service: O::SERVICE,
+            is_change: matches!(O::EFFECT, protocol::Effect::Change),
+        }
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::redactor::Redactor;
 use super::{Argument, Command, Kind, Layout, LookupError, PROMPTED, ParsedArgs, Table, split};
-use crate::ui::{DASHES, is_like_prompted, redact_unknown_words};
+use crate::tools::passwords::shown_variable;
+use crate::ui::{DASHES, is_like_prompted, redact_complete_line, redact_unknown_words};
 use protocol::user::UserType;
 
 impl<A: ?Sized> Table<A> {
@@ -26,8 +27,11 @@ impl<A: ?Sized> Table<A> {
             );
             redacted.push_str(word.get(text.len()..).unwrap_or_default());
         }
-        if !line.ends_with('\n') || !self.resembles_secret(line) || self.accepts(line) {
+        if !line.ends_with('\n') || !self.resembles_secret(line) {
             return redacted;
+        }
+        if self.accepts(line) {
+            return with_shown_variable(&redacted);
         }
         redact_unknown_words(&redacted, |word| self.knows(word))
     }
@@ -100,7 +104,7 @@ impl<A: ?Sized> Table<A> {
         let Ok(command) = self.find(word) else { return false };
         self.read(command, arguments).is_ok()
             && self.has_no_stray_secret(command, arguments)
-            && self.redact(line) == line
+            && redact_complete_line(|line| self.redact(line), line) == line
             && self.recall(line) == line
             && !line.contains(char::is_control)
     }
@@ -118,6 +122,23 @@ impl<A: ?Sized> Table<A> {
         let has_positional_password = self.layout == Layout::InOrder && command.secret().is_some();
         !args.values().any(is_not_a_command) && (!has_positional_password || ends_with_prompt)
     }
+}
+
+/// Returns a valid line in which the word after `-env` is masked if it may be a password.
+fn with_shown_variable(line: &str) -> String {
+    let mut is_variable = false;
+    let mut shown = String::with_capacity(line.len());
+    for piece in line.split_inclusive(|it: char| it.is_ascii_whitespace()) {
+        let (word, space) = piece.split_at(piece.trim_ascii_end().len());
+        // A help text or a hint has a placeholder there, such as `<name>`.
+        if is_variable && !(word.starts_with('<') && word.ends_with('>')) {
+            shown.extend([&shown_variable(word), space]);
+        } else {
+            shown.push_str(piece);
+        }
+        is_variable = word == "-env" || (is_variable && word.is_empty());
+    }
+    shown
 }
 
 #[cfg(test)]

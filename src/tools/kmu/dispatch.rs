@@ -4,31 +4,27 @@
 use super::{COMMANDS, Session, run_line};
 use crate::tools::advice::misplaced::{self, Prompt};
 use crate::tools::grammar::split;
-use crate::tools::outcome::{CommandResult, Outcome};
-use crate::tools::{self, state};
-use crate::ui::{Console, Verbosity};
+use crate::tools::outcome::CommandResult;
+use crate::tools::{self, Restrictions, state};
+use crate::ui::{Console, Input, Question};
 
 impl tools::Session for Session<'_> {
-    fn prompt(&self) -> String {
-        let blank_line = if self.verbosity == Verbosity::Quiet { "" } else { "\n" };
-        format!("{blank_line}Command:  ")
-    }
-
-    fn state(&mut self) -> String {
-        let nodes = self.node_numbers();
-        state::of_servers(self, &nodes, "node")
-    }
-
     fn console(&mut self) -> &mut dyn Console {
         self.console
     }
 
-    fn begin(&mut self) {
+    fn read_line(&mut self) -> Input<String> {
+        const PROMPT: &str = "Command:  ";
         self.interrupt.clear();
+        // A line editor redraws the prompt, so the blank line above it is ordinary output.
+        self.print_unless_quiet("\n");
+        let nodes = self.node_numbers();
+        let state = state::of_servers(self, &nodes, "node");
+        self.console.ask(PROMPT, Question::Command { state: &state, editing_prompt: PROMPT })
     }
 
-    fn run_line(&mut self, line: &str) -> Outcome {
-        let outcome = run_line(self, line);
+    fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {
+        let outcome = run_line(self, line, &restrictions);
         if let Some((word, _)) = split(line)
             && COMMANDS.find(word).is_err()
             && let Some(advice) = misplaced::advice(word, Prompt::Keys)
@@ -38,10 +34,6 @@ impl tools::Session for Session<'_> {
             let advice = self.with_dev_dir(advice, "cloudhsm_mgmt_util");
             self.console.hint(&advice);
         }
-        outcome
-    }
-
-    fn take_result(&mut self, outcome: Outcome) -> CommandResult {
         self.result.finish(outcome)
     }
 

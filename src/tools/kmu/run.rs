@@ -3,14 +3,15 @@
 use super::advice::advice;
 use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
-use super::{COMMANDS, Command, Session};
+use super::{Action, COMMANDS, Command, Session};
 use crate::tools::grammar::{UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
+use crate::tools::{Bearing, Restrictions, Step};
 use crate::ui::{redact_complete_line, redact_every_word};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
-pub(crate) fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
-    let outcome = run(session, line);
+pub(crate) fn run_line(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Outcome {
+    let outcome = run(session, line, restrictions);
     if session.log.is_on()
         && let Some((word, arguments)) = split(line)
         && let Ok(command) = COMMANDS.find(word)
@@ -24,7 +25,7 @@ pub(crate) fn run_line(session: &mut Session<'_>, line: &str) -> Outcome {
     outcome
 }
 
-fn run(session: &mut Session<'_>, line: &str) -> Outcome {
+fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Outcome {
     let Some((word, arguments)) = split(line) else { return Outcome::Done };
     let command = match COMMANDS.find(word) {
         Ok(command) => command,
@@ -32,10 +33,14 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
             // AWS's KMU prints only the list of commands, so a log would not show what went wrong. This tool also
             // quotes the line, and masks every word of it if the whole line may be a password.
             let line = line.trim_ascii();
-            let line =
-                if session.console.masks_line() { redact_every_word(line) } else { COMMANDS.redact(line) };
+            let line = if session.console.status().is_masked {
+                redact_every_word(line)
+            } else {
+                COMMANDS.redact(line)
+            };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
+            session.result.bearing = Bearing::of_unknown(&line, &unknown.without_word());
             return Outcome::Failed;
         }
     };
@@ -43,42 +48,65 @@ fn run(session: &mut Session<'_>, line: &str) -> Outcome {
     let _span = tracing::debug_span!("command", name = %command.name).entered();
     tracing::debug!("started");
     session.refused = None;
-    let usage = match COMMANDS.read(command, arguments) {
-        Ok(action) => {
-            // A command without a permission, such as `help`, contacts no HSM, and must not wait for a reconnection.
-            if command.permission.is_some() {
-                session.reconnect();
-            }
-            return match action.run(session) {
-                Ok(text) => {
-                    session.console.list(&text);
-                    Outcome::Done
-                }
-                Err(stop) => {
-                    let summary = summarize_failure(command.name, session, &stop);
-                    let outcome = stop.outcome();
-                    let text = stop.into_text();
-                    session.print(&text);
-                    if outcome == Outcome::Failed {
-                        session.fail(ErrorKind::Execution, &summary);
-                    }
-                    if let Some(advice) = advice(session, command, arguments) {
-                        session.console.hint(&advice);
-                    }
-                    outcome
-                }
-            };
-        }
-        Err(usage) => usage,
-    };
-
+    let action = COMMANDS.read(command, arguments);
     // A request for help arrives as a usage error, but is no failure.
-    if usage == UsageError::Asked {
+    if matches!(action, Err(UsageError::Asked)) {
         session.print(&page(command));
         return Outcome::Done;
     }
-    report_usage(session, command, arguments, &usage);
+
+    session.result.bearing = match command.name {
+        "loginHSM" => Bearing::Login,
+        "deleteKey" | "logoutHSM" => Bearing::Nothing,
+        _ => Bearing::Deletions,
+    };
+    match (action, restrictions.on(step_of(command))) {
+        (Ok(action), None) => return run_action(session, command, arguments, action),
+        (Ok(_), Some(reason)) => {
+            session.print(&format!("\n\tError: {reason}\n"));
+            session.fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command.name));
+        }
+        (Err(usage), _) => report_usage(session, command, arguments, &usage),
+    }
     Outcome::Failed
+}
+
+fn step_of(command: &Command) -> Step {
+    match command.permission {
+        _ if command.name == "deleteKey" => Step::Delete,
+        Some(permission) if permission.is_change => Step::Change,
+        Some(_) | None => Step::Read,
+    }
+}
+
+fn run_action(
+    session: &mut Session<'_>,
+    command: &Command,
+    arguments: &str,
+    action: Box<dyn Action>,
+) -> Outcome {
+    // A command without a permission, such as `help`, contacts no HSM, and must not wait for a reconnection.
+    if command.permission.is_some() {
+        session.reconnect();
+    }
+    let stop = match action.run(session) {
+        Ok(text) => {
+            session.console.list(&text);
+            return Outcome::Done;
+        }
+        Err(stop) => stop,
+    };
+
+    let summary = summarize_failure(command.name, session, &stop);
+    let outcome = stop.outcome();
+    session.print(&stop.into_text());
+    if outcome == Outcome::Failed {
+        session.fail(ErrorKind::Execution, &summary);
+    }
+    if let Some(advice) = advice(session, command, arguments) {
+        session.console.hint(&advice);
+    }
+    outcome
 }
 
 fn report_usage(session: &mut Session<'_>, command: &Command, arguments: &str, usage: &UsageError) {

@@ -7,6 +7,7 @@
 //! Nothing separates the login from the command, so the login ends after a fixed number of words.
 
 use super::{COMMANDS, Logins, Session, run_line};
+use crate::tools::Restrictions;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::outcome::Outcome;
 use crate::ui::redact_complete_line;
@@ -86,13 +87,13 @@ impl SingleCommand {
     pub(crate) fn run(self, session: &mut Session<'_>) -> Option<Outcome> {
         session.logins = self.logins();
         if let Some(login) = self.login {
-            if run_line(session, &login.join(" ")) != Outcome::Done {
+            if run_line(session, &login.join(" "), &Restrictions::default()) != Outcome::Done {
                 return None;
             }
             let words: String = self.command.iter().map(|word| format!(" {word} ")).collect();
             session.print(&format!("Command:{words}\n"));
         }
-        Some(run_line(session, &self.command.join(" ")))
+        Some(run_line(session, &self.command.join(" "), &Restrictions::default()))
     }
 
     /// Returns the users who may log in. AWS's `key_mgmt_util` allows only CUs. This tool also allows COs and the AU if

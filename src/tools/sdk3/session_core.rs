@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use crate::tools::command_log::CommandLog;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::ui::waiting::watched;
-use crate::ui::{Console, Verbosity};
+use crate::ui::{Console, Message, Verbosity};
 use client::cluster::{Cluster, Dial, Owner, authenticated_users};
 use client::interrupt::Interrupt;
 use files::{AccessLog, Protection};
@@ -124,7 +124,7 @@ impl<'a> SessionCore<'a> {
     /// login.
     pub(crate) fn disconnect(&mut self) {
         // The interrupt that the signal raised may have been cleared since, as it is before each prompt.
-        if self.console.ended_by().is_some() {
+        if self.console.status().signal.is_some() {
             self.interrupt.raise();
         }
         self.runtime.block_on(self.cluster.close());
@@ -146,7 +146,7 @@ impl<'a> SessionCore<'a> {
         let pending = self.cluster.pending();
         let name = self.name;
         let mut names = || pending.names(name);
-        let report = |_| console.borrow_mut().still_waiting(pending.waited(), &mut names);
+        let report = |_| console.borrow_mut().show(Message::Waiting(pending.waited(), &mut names));
         watched(&self.runtime, work(&mut self.cluster, &console), report)
     }
 
@@ -157,7 +157,7 @@ impl<'a> SessionCore<'a> {
         work: impl AsyncFnOnce(&mut Cluster) -> T,
         status: impl Fn(Duration) -> String,
     ) -> T {
-        let report = |waited| self.console.still_waiting(waited, &mut || vec![status(waited)]);
+        let report = |waited| self.console.show(Message::Waiting(waited, &mut || vec![status(waited)]));
         watched(&self.runtime, work(&mut self.cluster), report)
     }
 
@@ -182,7 +182,7 @@ impl<'a> SessionCore<'a> {
         let done = async {
             tokio::select! { done = receiver => done.ok(), () = self.interrupt.raised() => None }
         };
-        let report = |waited| self.console.still_waiting(waited, &mut || vec![what.to_owned()]);
+        let report = |waited| self.console.show(Message::Waiting(waited, &mut || vec![what.to_owned()]));
         let (done, accesses) = watched(&self.runtime, done, report)?;
         accesses.adopt();
         Some(done)
@@ -197,5 +197,5 @@ impl<'a> SessionCore<'a> {
 /// Returns the word that advice uses for a password. An expect script may take the word "password" for a prompt, and
 /// type its password in response. So advice says "secret", unless a person is known to be typing.
 pub(crate) fn secret_word(console: &dyn Console) -> &'static str {
-    if console.has_person() { "password" } else { "secret" }
+    if console.audience().is_person() { "password" } else { "secret" }
 }

@@ -61,9 +61,7 @@ impl Case {
 
     /// Returns whether the file's run was stopped to protect the cluster, in which case no later file may run.
     pub(crate) fn has_stopped(&self) -> bool {
-        self.findings
-            .iter()
-            .any(|finding| matches!(finding.kind, FindingKind::Stopped | FindingKind::DeletionInLaterFile(_)))
+        self.findings.iter().any(|finding| finding.kind == FindingKind::Stopped)
     }
 
     /// Returns whether an update was refused, or has saved a new failure.
@@ -102,10 +100,7 @@ impl Case {
     /// Returns the first finding of a failed file that is more than a warning, a note or other advice.
     fn first_problem(&self) -> Option<&Finding> {
         let is_advice = |it: &&Finding| {
-            matches!(
-                it.kind.severity(),
-                Severity::Caveat | Severity::Explanation | Severity::Warning | Severity::Note
-            )
+            matches!(it.kind.severity(), Severity::Explanation | Severity::Warning | Severity::Note)
         };
         if self.is_success() { None } else { self.findings.iter().find(|finding| !is_advice(finding)) }
     }

@@ -42,7 +42,7 @@ fn is_hidden(path: &Path, root: &Path) -> bool {
 }
 
 /// Returns whether a file begins with `#! cluster`, apart from comments and other directives, and has a prompt.
-fn has_cluster_line_and_prompt(path: &Path) -> bool {
+pub(super) fn has_cluster_line_and_prompt(path: &Path) -> bool {
     let beginning = read_lossily(path, HEAD_BYTES).unwrap_or_default();
     let mut head =
         beginning.lines().map(str::trim).take_while(|line| line.is_empty() || line.starts_with('#'));

@@ -10,10 +10,10 @@ use std::{fs, io};
 
 use files::{AccessError, Text, limit};
 
-use super::misnamed::is_recording;
+use super::misnamed::{has_cluster_line_and_prompt, is_recording};
 use super::verdict::Verdict;
-use crate::transcript::text_file::{TextFile, is_markdown};
-use crate::transcript::{ClusterKind, Finding, FindingKind, Runbook, has_deletion};
+use crate::transcript::text_file::is_markdown;
+use crate::transcript::{Finding, FindingKind, Runbook};
 
 /// A file to check, or a path that is only reported as skipped or invalid.
 pub(crate) struct Found {
@@ -23,8 +23,10 @@ pub(crate) struct Found {
 }
 
 impl Found {
-    fn skipped(path: PathBuf, reason: FindingKind) -> Self {
-        Self { path, verdict: Some((Verdict::Skipped, reason.into())) }
+    /// Returns a file that does not run. If it states a cluster, it is certainly meant as a test, and so fails.
+    fn left_out(path: PathBuf, reason: FindingKind, states_cluster: bool) -> Self {
+        let verdict = if states_cluster { Verdict::FailedAsSkipped } else { Verdict::Skipped };
+        Self { path, verdict: Some((verdict, reason.into())) }
     }
 
     /// Returns whether this is a recorded session that is skipped because of its extension.
@@ -39,23 +41,6 @@ impl Found {
         {
             *verdict = Verdict::FailedAsSkipped;
         }
-    }
-
-    /// Returns whether the file may delete a key or a user. `values` has the arguments of `--var`.
-    ///
-    /// A file that cannot run as it is counts too, because the user may correct it for the next run. So does a pipe,
-    /// which cannot be read in advance.
-    pub(crate) fn may_delete(&self, values: &[String], cluster: ClusterKind) -> bool {
-        if let Some((verdict, _)) = self.verdict {
-            return !matches!(verdict, Verdict::Skipped | Verdict::FailedAsSkipped);
-        }
-        let Some(file) = TextFile::peek(&self.path) else { return true };
-        let Some(runbook) = &file.runbook else { return has_deletion(&file.saved.text) };
-
-        let deletions = runbook.deletions(values, cluster);
-        !deletions.is_empty()
-            || runbook.prepare(values, cluster).is_err()
-            || !runbook.warnings(&deletions).is_empty()
     }
 }
 
@@ -139,7 +124,8 @@ fn search(directory: &Path, root: &Path, found: &mut Vec<Found>) {
         } else if !is_side_file && is_markdown(&path) {
             found.extend(page(path));
         } else if !is_side_file && is_recording(&path, root) {
-            found.push(Found::skipped(path, FindingKind::OtherExtension));
+            let states_cluster = has_cluster_line_and_prompt(&path);
+            found.push(Found::left_out(path, FindingKind::OtherExtension, states_cluster));
         }
     }
 }
@@ -147,7 +133,7 @@ fn search(directory: &Path, root: &Path, found: &mut Vec<Found>) {
 /// Returns the entry for a Markdown file. A test is to be played. A file that is unreadable, or that a reader might
 /// take for a test, is reported as skipped. Any other file is ignored.
 fn page(path: PathBuf) -> Option<Found> {
-    let skipped = |path, reason| Some(Found::skipped(path, reason));
+    let skipped = |path, reason| Some(Found::left_out(path, reason, false));
     let bytes = match files::read_regular(&path, limit::SCRIPT) {
         Ok(bytes) => bytes,
         Err(error) => return skipped(path, FindingKind::Unreadable(error.to_string())),
@@ -160,6 +146,12 @@ fn page(path: PathBuf) -> Option<Found> {
     };
     if runbook.is_test() {
         return Some(Found { path, verdict: None });
+    }
+    if let Some(line) = runbook.unread_cluster_line() {
+        return Some(Found {
+            path,
+            verdict: Some((Verdict::FailedAsSkipped, FindingKind::UnreadDirective.at(line))),
+        });
     }
     match error {
         Some(error) => skipped(path, FindingKind::Unreadable(error.to_string())),

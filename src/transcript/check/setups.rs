@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use files::limit;
 
 use super::search::Found;
-use super::verdict::{Mode, Verdict};
+use super::verdict::Verdict;
+use crate::runner::CheckMode;
 use crate::runner::Setup;
 use crate::transcript::text_file::TextFile;
 use crate::transcript::{FindingKind, Runbook};
@@ -39,7 +40,7 @@ fn named_in(test: &Path, values: &[String]) -> Vec<PathBuf> {
 /// If no test is left, a check must not pass, so the setup files are invalid instead. An update still succeeds, so that
 /// a shell loop can update the files of `tests/*` one by one. Such a loop protects only the file of `--setup`. A run
 /// without the tests does not see their `#! setup-file` lines, and takes the files that those lines name for scripts.
-pub(crate) fn skip(found: &mut Vec<Found>, setups: &HashSet<PathBuf>, mode: Mode) {
+pub(crate) fn skip(found: &mut Vec<Found>, setups: &HashSet<PathBuf>, mode: CheckMode) {
     let is_named_as_setup = |file: &Found| file.path.canonicalize().is_ok_and(|path| setups.contains(&path));
     // A setup may have a line that looks like a prompt. It is still no recording, and gets no mention in a directory.
     found.retain(|file| !(file.is_skipped_recording() && is_named_as_setup(file)));
@@ -49,7 +50,7 @@ pub(crate) fn skip(found: &mut Vec<Found>, setups: &HashSet<PathBuf>, mode: Mode
         is_named_as_setup(file) && TextFile::peek(&file.path).is_some_and(|text| text.runbook.is_none())
     };
     let has_test = found.iter().any(|file| file.verdict.is_none() && !is_setup(file));
-    let (verdict, reason) = if has_test || mode != Mode::Check {
+    let (verdict, reason) = if has_test || mode != CheckMode::Check {
         (Verdict::Skipped, FindingKind::SkippedSetup)
     } else {
         (Verdict::Invalid, FindingKind::OnlySetup)

@@ -1,6 +1,7 @@
 //! Decides the verdict of `check` on a file. The verdict follows from the findings alone, which are the differences,
 //! errors and warnings that reading and playing the file have produced.
 
+use crate::runner::CheckMode;
 use crate::transcript::{FailureKind, Finding, FindingKind, Kind, Playback, Severity};
 
 /// The maximum number of unplayed lines that a report names. An unplayed line should have had an effect, but had none.
@@ -24,38 +25,24 @@ pub(crate) enum Verdict {
     FailedAsSkipped,
 }
 
-/// What `check` does with a file that differs.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mode {
-    Check,
-    Update,
-    /// An update that also accepts commands which newly fail, even for lack of an answer.
-    AcceptFailures,
-}
-
 /// Returns all findings of a run.
-pub(crate) fn findings(played: &Playback, file: Kind, mode: Mode) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for failure in &played.failures {
-        match failure.kind {
-            FailureKind::Regression => {
-                findings.push(FindingKind::Failed(failure.reason.clone()).at(failure.number));
-            }
-            FailureKind::FirstRun => {
-                findings.push(FindingKind::RecordedFailure(failure.reason.clone()).at(failure.number));
-            }
-            FailureKind::Expected => {}
-        }
-    }
-
+pub(crate) fn findings(played: &Playback, file: Kind, mode: CheckMode) -> Vec<Finding> {
+    let new_failures = played.failures.iter().filter(|failure| failure.kind != FailureKind::Expected);
+    let mut findings: Vec<_> =
+        new_failures.map(|it| FindingKind::Failed(it.reason.clone()).at(it.number)).collect();
     findings.extend(unplayed(played));
     if let Some((number, command)) = played.first_difference() {
         findings.push(FindingKind::Differs(command).at(number));
     }
     for answer in &played.invented_answers {
-        findings.push(if mode == Mode::AcceptFailures { answer.note() } else { answer.refusal(file) });
+        findings.push(if mode == CheckMode::AcceptFailures { answer.note() } else { answer.refusal(file) });
     }
-    findings.extend(played.findings.iter().cloned());
+    findings.extend(played.findings.iter().cloned().map(|finding| match finding.kind {
+        FindingKind::NowSucceeds if mode == CheckMode::AcceptFailures => {
+            Finding { kind: FindingKind::SavedSuccess, ..finding }
+        }
+        _ => finding,
+    }));
 
     // A file that has checked nothing must not pass.
     if !played.has_run && played.unplayed.is_empty() {
@@ -78,7 +65,7 @@ pub(crate) fn unplayed(played: &Playback) -> Vec<Finding> {
     findings
 }
 
-/// Implements `--strict`: if the findings include a warning, adds `failure` at the line of the first warning. Returns
+/// If the findings include a warning, adds `failure` at the line of the first warning. Returns
 /// whether there is a warning.
 pub(crate) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> bool {
     findings.sort_by_key(|finding| finding.line);
@@ -89,13 +76,13 @@ pub(crate) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> boo
 }
 
 /// Returns the verdict, and the findings that are worth reporting with it, in the order of the file.
-pub(crate) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Finding>) {
+pub(crate) fn judge(mut findings: Vec<Finding>, mode: CheckMode) -> (Verdict, Vec<Finding>) {
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
     let has_severity = |severity| has(&|kind| kind.severity() == severity);
     // A command that newly fails blocks an update until the user passes `--accept-failures`. That option is not
     // suggested if the page has no place to show the failure, because the update is then refused anyway. Nor is it
     // suggested if an answer is missing, because that may be the cause of all the failures.
-    let needs_accept_failures = mode == Mode::Update
+    let needs_accept_failures = mode == CheckMode::Update
         && has(&|kind| matches!(kind, FindingKind::Failed(_)))
         && !has(&|kind| {
             matches!(kind, FindingKind::NoPlaceForFailure | FindingKind::WouldInventAnswer { .. })
@@ -105,7 +92,7 @@ pub(crate) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Verdict::Invalid
     } else if !has_severity(Severity::Failure) && !has_severity(Severity::Difference) {
         Verdict::Passed
-    } else if mode == Mode::Check {
+    } else if mode == CheckMode::Check {
         Verdict::Differs
     } else if needs_accept_failures || has_severity(Severity::Failure) || has_severity(Severity::Refusal) {
         Verdict::NotUpdated
@@ -113,13 +100,8 @@ pub(crate) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         Verdict::Updated
     };
 
-    let has_failed_command =
-        has(&|kind| matches!(kind, FindingKind::Failed(_) | FindingKind::RecordedFailure(_)));
-    let fails_strict = has(&|kind| *kind == FindingKind::WarnedAtRun);
+    let has_failed_command = has(&|kind| matches!(kind, FindingKind::Failed(_)));
     findings.retain(|finding| match finding.kind.severity() {
-        // A caveat says that an update may hide a regression. It may also be the warning for which `--strict` has
-        // failed the file.
-        Severity::Caveat if fails_strict => true,
         // An update accepts output that differs, so a difference is never the reason why a file was not updated. A
         // script even differs from its first line on.
         Severity::Difference if matches!(finding.kind, FindingKind::Differs(_)) => {
@@ -127,22 +109,18 @@ pub(crate) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
         }
         // This hint is kept even after a successful update, because the update may have rewritten correct lines.
         Severity::Explanation if finding.kind == FindingKind::TooLongToAlign => true,
+        Severity::Note if finding.kind == FindingKind::SavedSuccess => verdict == Verdict::Updated,
         Severity::Error | Severity::Failure | Severity::Difference | Severity::Warning | Severity::Note => {
             true
         }
-        // These matter only if an update was attempted.
-        Severity::Refusal | Severity::Caveat => matches!(verdict, Verdict::NotUpdated | Verdict::Updated),
+        // This matters only if an update was attempted.
+        Severity::Refusal => verdict == Verdict::NotUpdated,
         // An explanation gives the likely cause of a failure, so it needs a failed file or a failed command.
         Severity::Explanation => {
             verdict != Verdict::Passed && (verdict != Verdict::Updated || has_failed_command)
         }
     });
 
-    for finding in &mut findings {
-        if verdict == Verdict::Updated && finding.kind == FindingKind::NowSucceeds {
-            finding.kind = FindingKind::SavedSuccess;
-        }
-    }
     if needs_accept_failures {
         findings.push(FindingKind::NewlyFails.into());
     }
@@ -152,7 +130,7 @@ pub(crate) fn judge(mut findings: Vec<Finding>, mode: Mode) -> (Verdict, Vec<Fin
 
 #[cfg(test)]
 mod tests {
-    use super::{FindingKind, Mode, Verdict, judge};
+    use super::{CheckMode, FindingKind, Verdict, judge};
 
     #[test]
     fn the_verdict_follows_from_the_findings() {
@@ -187,8 +165,8 @@ mod tests {
             ),
             (vec![FindingKind::NoPassword.at(3)], [Verdict::Invalid; 3], [1; 3]),
         ] {
-            let judged =
-                [Mode::Check, Mode::Update, Mode::AcceptFailures].map(|mode| judge(findings.clone(), mode));
+            let judged = [CheckMode::Check, CheckMode::Update, CheckMode::AcceptFailures]
+                .map(|mode| judge(findings.clone(), mode));
             assert_eq!(judged.clone().map(|(verdict, _)| verdict), verdicts, "{findings:?}");
             assert_eq!(judged.map(|(_, findings)| findings.len()), reported, "{findings:?}");
         }
@@ -198,7 +176,7 @@ mod tests {
     fn findings_are_in_the_order_of_the_file() {
         let findings =
             vec![FindingKind::NoCommand.into(), FindingKind::Stopped.at(34), FindingKind::Stopped.at(2)];
-        let lines: Vec<_> = judge(findings, Mode::Check).1.iter().map(|finding| finding.line).collect();
+        let lines: Vec<_> = judge(findings, CheckMode::Check).1.iter().map(|finding| finding.line).collect();
         assert_eq!(lines, [Some(2), Some(34), None]);
     }
 }

@@ -16,7 +16,8 @@ use super::reason::{reason, remedy, shell_explanation, shows_cause};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
-use crate::tools::outcome::Outcome;
+use crate::runner::Trouble;
+use crate::tools::outcome::{ErrorKind, Outcome};
 use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};
@@ -27,14 +28,6 @@ use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation, resembles_input};
 use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::{ParsedLine, Source};
-
-/// What a warning does to a run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OnWarning {
-    Continue,
-    /// No further command runs after a warning. A deletion does not run either if any output above it differs.
-    Stop,
-}
 
 /// The results of comparing a run with its file, as far as the run has been evaluated.
 pub(crate) struct Evaluation {
@@ -67,15 +60,6 @@ pub(crate) struct Evaluation {
     pub(crate) has_command: bool,
     /// The kinds of explanations that are not to be given any more, because they were given already, or would mislead.
     withheld_explanations: Vec<Discriminant<FindingKind>>,
-    /// The number of the first line that makes later deletions unsafe, as the module `doubt` explains.
-    pub(super) first_doubt: Option<usize>,
-    /// The line number of the first command or banner whose output differs.
-    pub(super) first_difference: Option<usize>,
-    /// The line number of the first command that has failed, although the file does not expect that.
-    pub(super) first_regression: Option<usize>,
-    /// In a file that has no output yet, the line number of the first command whose failure makes deletions unsafe.
-    pub(super) first_unsafe_failure: Option<usize>,
-    pub(crate) on_warning: OnWarning,
     /// The line at which the stop rule has ended the run.
     pub(crate) stopped_at: Option<usize>,
 }
@@ -102,11 +86,6 @@ impl Evaluation {
             is_on_test_cluster: false,
             has_command: false,
             withheld_explanations: Vec::new(),
-            first_doubt: None,
-            first_difference: None,
-            first_regression: None,
-            first_unsafe_failure: None,
-            on_warning: OnWarning::Continue,
             stopped_at: None,
         }
     }
@@ -141,7 +120,7 @@ impl Evaluation {
             for ((at, output), changes) in group.iter().zip(self.compare(log, command, &outputs)) {
                 if differ(&changes) {
                     differs = true;
-                    self.note_difference(command, output, &changes);
+                    self.note_difference(log, command, output, &changes);
                 }
                 if let Some(slot) = self.compared.get_mut(*at) {
                     *slot = changes;
@@ -161,7 +140,7 @@ impl Evaluation {
             if let Some(command) = command
                 && command_index == Some(self.judged)
             {
-                self.judge(command, &outputs, differs);
+                self.judge(log, command, &outputs, differs);
             }
         }
 
@@ -169,9 +148,12 @@ impl Evaluation {
     }
 
     /// Records that a piece of output differs, with the warnings and explanations that the difference calls for.
-    fn note_difference(&mut self, command: Option<&Command>, output: &Output, changes: &[Change]) {
-        self.first_doubt = self.first_doubt.or_else(|| first_doubt(command, output, changes));
-        self.first_difference.get_or_insert(command.map_or(output.number.max(1), |it| it.number));
+    fn note_difference(&mut self, log: &Log, command: Option<&Command>, output: &Output, changes: &[Change]) {
+        if let Some(line) = first_doubt(command, output, changes) {
+            log.guard.note_line(Trouble::LeftOut, line);
+        }
+        let trouble = if shows_nothing(&output.expected) { Trouble::NewOutput } else { Trouble::Difference };
+        log.guard.note_line(trouble, command.map_or(output.number.max(1), |it| it.number));
         let removed = removed_lines(output.number, changes);
         for (number, text) in &removed {
             self.findings
@@ -193,7 +175,7 @@ impl Evaluation {
     /// anything.
     fn judge_commands_without_output(&mut self, log: &Log, end: usize) {
         for command in log.commands.get(self.judged..end).unwrap_or_default() {
-            self.judge(command, &[], false);
+            self.judge(log, command, &[], false);
         }
     }
 
@@ -264,7 +246,6 @@ impl Evaluation {
         }
         for (number, _) in lost_steps {
             self.findings.push(FindingKind::LostStep(Gap::LOST_STEP).at(number));
-            self.first_doubt.get_or_insert(number);
         }
         true
     }
@@ -302,7 +283,7 @@ impl Evaluation {
 
     /// Records a command's outcome: a failure and whether the file expects it, or a success where the file shows a
     /// failure. `differs` tells whether the command's output differs from the file.
-    fn judge(&mut self, command: &Command, outputs: &[&Output], differs: bool) {
+    fn judge(&mut self, log: &Log, command: &Command, outputs: &[&Output], differs: bool) {
         self.judged += 1;
         let is_shown = |output: &&Output| {
             output.expected.lines().any(|line| !line.trim().is_empty() && !is_ellipsis(line))
@@ -316,7 +297,9 @@ impl Evaluation {
         self.invented_answers.extend(self.invented_answer(command, differs));
 
         let is_success = command.result.outcome.is_success();
-        if is_success && !differs {
+        // A finding has the reason for these failures, which no file may expect.
+        let is_reported = matches!(&command.result.error, Some(it) if matches!(it.kind, ErrorKind::Withheld | ErrorKind::MissedMembers));
+        if is_reported || (is_success && !differs) {
             return;
         }
 
@@ -325,6 +308,7 @@ impl Evaluation {
         if is_success {
             if shows_failure(&expected, command.line()) && !shows_failure(&printed, command.line()) {
                 self.findings.push(FindingKind::NowSucceeds.at(command.number));
+                log.guard.note_line(Trouble::Regression, command.number);
             }
             return;
         }
@@ -351,11 +335,11 @@ impl Evaluation {
             FailureKind::Expected
         };
 
-        if kind == FailureKind::FirstRun && command.makes_deletions_unsafe() {
-            self.first_unsafe_failure.get_or_insert(command.number);
+        if kind == FailureKind::Expected {
+            log.guard.excuse(command.number);
         }
         if kind == FailureKind::Regression {
-            self.first_regression.get_or_insert(command.number);
+            log.guard.note_line(Trouble::Regression, command.number);
             self.findings.extend(shell_explanation(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
                 self.explain(command, &printed);

@@ -4,10 +4,12 @@
 use super::element::CodeBlock;
 use super::lost_step::joined_lines;
 use super::reader::{Continued, Mode, Reader};
+use super::shell_scope::ShellScope;
 use super::stray::{self, Place};
 use super::{LeftOut, shell_line};
 use crate::tools::{Tool, cli};
 use crate::transcript::banner;
+use crate::transcript::finding::FindingKind;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_help, is_open_confirmation,
@@ -67,6 +69,7 @@ impl Reader {
 
         let mut joined = joined_lines(code).into_iter().peekable();
         let mut shell_lines = 0..0;
+        let mut scope = ShellScope::default();
         for (index, _, text) in &lines {
             // `#! shell` applies only in a block below `#! run`, and above a block's first prompt. Elsewhere a line may
             // be output, so it is a shell command only if it has a shell's prompt.
@@ -75,7 +78,8 @@ impl Reader {
                 && self.page.is_declared_shell_command(index + 1, &whole.text)
             {
                 shell_lines = whole.indices;
-                self.leave_out_shell_command(*index, &mut block);
+                scope.read(&whole.text);
+                self.leave_out_shell_command(*index, &whole.text, &mut block);
             }
             if shell_lines.contains(index) {
                 continue;
@@ -85,6 +89,9 @@ impl Reader {
                 self.read_run_line(*index, text, Source::RunBlock);
             } else {
                 self.read_line(*index, dedented(text, indent), &mut block);
+            }
+            if scope.is_open_at(text) && self.last_command == Some(*index) {
+                self.fail(*index, FindingKind::InShellCommand);
             }
             self.refuse_skip_in_block(*index);
             if mode == Mode::Session && first_command.is_some_and(|first| *index < first) {
@@ -115,7 +122,10 @@ impl Reader {
         }
     }
 
-    fn leave_out_shell_command(&mut self, index: usize, block: &mut Block<'_>) {
+    fn leave_out_shell_command(&mut self, index: usize, line: &str, block: &mut Block<'_>) {
+        if let Some(tool) = shell_line::started_tool(line) {
+            self.turns.start(tool);
+        }
         self.page.left_out.push((index + 1, LeftOut::ShellCommand));
         self.is_in_session = false;
         self.lacks_output = false;
@@ -143,7 +153,7 @@ impl Reader {
             }
             LineKind::Blank => return,
             LineKind::Shell => {
-                self.leave_out_shell_command(index, block);
+                self.leave_out_shell_command(index, line, block);
                 return self.report_stray(index, line, Place::Code);
             }
             LineKind::Command(tool) => {

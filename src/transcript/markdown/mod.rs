@@ -37,6 +37,7 @@ mod reader;
 mod run_block;
 mod run_line;
 mod shell_line;
+mod shell_scope;
 mod shell_words;
 mod skip;
 mod spellings;

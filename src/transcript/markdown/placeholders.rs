@@ -12,13 +12,14 @@ use std::ops::Range;
 use protocol::Secret;
 use protocol::user::FIRST_PASSWORD;
 
+use crate::hsms::ClusterKind;
 use crate::runner::Directive;
 use crate::tools::Tool;
 use crate::tools::cli::Quoting;
 use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::line::LineKind;
-use crate::transcript::parsed::{Assignment, ClusterKind};
+use crate::transcript::parsed::Assignment;
 use crate::transcript::password::login_name;
 use crate::transcript::read::layout::{Layout, Line};
 use crate::ui::is_password_flag;
@@ -87,7 +88,7 @@ impl Sources<'_> {
         {
             return Some((value, 0..usize::MAX));
         }
-        if self.cluster != ClusterKind::WithDirectives {
+        if !self.cluster.accepts_directives {
             return None;
         }
         let from_page = self.from_page.get(&variable)?;
@@ -246,7 +247,7 @@ impl Values {
                     (Some((user, password)), Some(name)) if user.eq_ignore_ascii_case(name) => {
                         Some(password.to_owned())
                     }
-                    _ if sources.cluster == ClusterKind::WithDirectives => {
+                    _ if sources.cluster.accepts_directives => {
                         sources.value(PASSWORD, open_prompt.unwrap_or(index)).map(|(value, _)| value)
                     }
                     _ => None,

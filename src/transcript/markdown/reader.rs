@@ -308,6 +308,7 @@ impl Reader {
         }
 
         if mode == Mode::Session && !self.is_session(block) {
+            block.text.lines().filter_map(shell_line::started_tool).for_each(|tool| self.turns.start(tool));
             self.leave_out(block);
             return self.find_lost_steps(block);
         }

@@ -79,7 +79,10 @@ impl Reader {
                 return Some(self.single_command_step(index, typed, prefix, source));
             }
             Ok(RunLine::Input) => return Some(self.input_step(line, source)),
-            Ok(RunLine::Start(tool)) => self.turns.current = Some(tool),
+            Ok(RunLine::Start(tool)) => {
+                self.turns.start(tool);
+                self.turns.current = Some(tool);
+            }
             Ok(RunLine::Export(assignments)) => {
                 assign(&mut self.run_state.exported, index, assignments);
                 // The parsed line is blank, but keeps its source. So `#! run export …` is allowed only on a test

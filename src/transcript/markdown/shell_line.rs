@@ -4,6 +4,7 @@
 use super::placeholders::{placeholders, with_sample_values};
 use crate::tools::cli::{self, Quoting};
 use crate::tools::{Tool, takes_value};
+use crate::transcript::line::shell_command;
 
 /// The characters of a shell's pipes, lists, redirections and subshells.
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
@@ -145,6 +146,14 @@ impl<'a> Invocation<'a> {
         }
         directories
     }
+}
+
+/// Returns the tool whose session a line for a shell starts. The line may have a shell's prompt.
+pub(super) fn started_tool(line: &str) -> Option<Tool> {
+    const WITHOUT_SESSION: [&str; 6] = ["-h", "--help", "-V", "--version", "--generate", "--syntax-check"];
+    let invocation = Invocation::parse(shell_command(line.trim()).unwrap_or(line).trim())?;
+    let has_session = !words(invocation.arguments).iter().any(|word| WITHOUT_SESSION.contains(word));
+    (invocation.is_start() && has_session).then_some(invocation.tool)
 }
 
 /// Returns whether an argument may be a cluster's directory, although it does not look like a path. Accepts `prod`;

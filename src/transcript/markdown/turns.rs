@@ -20,6 +20,8 @@ pub(super) struct Turns {
     end: usize,
     /// The index at which the next turn begins, if a directive such as `#! tool` has ended all sessions.
     restart: Option<usize>,
+    /// The tools that the page has started since their last command.
+    started: Vec<Tool>,
     /// Whether the last turn has begun with a banner, which a tool prints at its start, and has no prompt yet.
     pub(super) is_in_banner: bool,
 }
@@ -27,14 +29,16 @@ pub(super) struct Turns {
 impl Turns {
     /// Records a command for this tool, which may begin a new turn.
     pub(super) fn command(&mut self, tool: Tool) {
+        let is_started = self.started.contains(&tool);
+        self.started.retain(|started| *started != tool);
         if self.is_in_banner {
             // The turn's tool was guessed from a phrase of the banner. The prompt is more reliable.
             if let Some(turn) = self.turns.last_mut() {
                 let (guessed_tool, _) = &mut turn.target;
                 *guessed_tool = tool;
             }
-        } else if self.open != Some(tool) {
-            self.begin(tool);
+        } else if self.open != Some(tool) || is_started {
+            self.begin(tool, is_started);
         }
         self.is_in_banner = false;
         self.open = Some(tool);
@@ -44,7 +48,12 @@ impl Turns {
     /// Begins a new turn at the banner of this tool.
     pub(super) fn banner(&mut self, tool: Tool) {
         self.is_in_banner = true;
-        self.begin(tool);
+        self.begin(tool, true);
+    }
+
+    /// Notes that a line for a shell starts this tool, so that its next command has no earlier login.
+    pub(super) fn start(&mut self, tool: Tool) {
+        self.started.push(tool);
     }
 
     /// Makes the next command begin a new turn.
@@ -78,7 +87,7 @@ impl Turns {
     pub(super) fn finish(mut self, lines: usize) -> Vec<Turn> {
         // If a directive below the last command has ended all sessions, the remaining lines get a turn of their own.
         if self.restart.is_some() && !self.turns.is_empty() {
-            self.begin(self.current.unwrap_or(Tool::Cmu));
+            self.begin(self.current.unwrap_or(Tool::Cmu), false);
         }
         if let Some(last) = self.turns.last_mut() {
             last.end = lines;
@@ -88,7 +97,7 @@ impl Turns {
 
     /// Ends the last turn, and adds a turn for this tool. The new turn's `end` is set later, by the next call or by
     /// `finish`.
-    fn begin(&mut self, tool: Tool) {
+    fn begin(&mut self, tool: Tool, restarts_tool: bool) {
         if let Some(last) = self.turns.last_mut() {
             last.end = self.restart.unwrap_or(self.end);
         }
@@ -97,6 +106,7 @@ impl Turns {
             end: 0,
             target: (tool, self.site),
             ends_sessions,
+            restarts_tool,
             shows_banner: self.is_in_banner,
         });
     }

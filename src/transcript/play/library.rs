@@ -3,17 +3,16 @@
 //! A script has only input, whereas a transcript also has the prompts and the expected output. Both may have
 //! directives, such as `#! clone 1`, which a [`Stage`] runs.
 
-use super::recorder::{Recorder, record_comment};
+use super::recorder::{RecordedRun, Recorder};
 use super::sessions;
-use crate::runner::{Runner, SessionOptions};
-use crate::tools::{Session, Tool};
+use crate::runner::{Directed, Runner, SessionOptions};
+use crate::tools::Session;
 use crate::transcript::compare::evaluation::Evaluation;
-use crate::transcript::compare::stop::StopRule;
 use crate::transcript::compare::whole::Change;
 use crate::transcript::finding::Finding;
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal};
-use crate::transcript::line::{AS_SCRIPT, directive};
+use crate::transcript::line::{AS_SCRIPT, directive, redacted};
 use crate::transcript::parsed::ParsedLine;
 use crate::transcript::password::pin_use;
 use crate::transcript::read::turns::{Section, sections, turns};
@@ -32,20 +31,15 @@ pub fn replay_staged(
     strictness: Strictness,
 ) -> Result<Playback, String> {
     let player = Player::of_transcript(transcript, strictness, stage);
-    sessions::play(player, &turns(transcript), runner, StopRule::Never, None).map_err(Finding::message)
+    sessions::play(player, &turns(transcript), runner, None).map_err(Finding::message)
 }
 
-/// Runs a script as if it were piped into the tool, and returns its transcript. `stop_rule` may end the script before a
-/// deletion.
-pub(crate) fn record_sessions(
-    script: &str,
-    runner: &Runner,
-    stop_rule: StopRule,
-) -> Result<Playback, Finding> {
-    let mut stage = runner;
+/// Runs a script as if it were piped into the tool, and returns its transcript.
+pub(crate) fn record_sessions(script: &str, runner: &Runner) -> Result<Playback, Finding> {
     let lines: Vec<&str> = files::lines(script).collect();
     let journal = Journal::default();
-    journal.log().origins = runner.origins.clone();
+    journal.join(runner);
+    let run = RecordedRun { journal: &journal, runner };
     let check_directives =
         || Evaluation::new(&[], Form::AllPrompts, Strictness::Exact).check_directives(&journal);
     let mut has_skipped_prompts = false;
@@ -54,32 +48,23 @@ pub(crate) fn record_sessions(
         section.start_at_first_fault();
         journal.log().current = None;
         for (number, line) in (section.offset + 1..).zip(section.lead()) {
-            record_comment(&journal, stop_rule.for_session(runner), number, line, &mut stage);
+            journal.log().keep(line);
+            run.run_directive(number, line);
             check_directives()?;
         }
 
         journal.log().begin_session();
         let body = section.body();
-        let mut recorder =
-            Recorder::new(&body, section.body_offset(), section.target.0, &mut stage, journal.clone());
-        recorder.stop_rule = stop_rule.for_session(runner);
-        // As for a pipe, an author who gives `--on-error` has chosen what follows a failure.
-        recorder.guards_selection = stop_rule == StopRule::OnRequest
-            && section.target.0 == Tool::Cmu
-            && runner.clusters.is_lasting()
-            && runner.arguments().on_error.is_none();
+        let mut recorder = Recorder::new(&body, section.body_offset(), section.target.0, run);
         if !body.is_empty() && !journal.log().has_stopped {
-            record_session(&mut recorder, &journal, &section, runner)?;
+            let mut console = Directed::new(&mut recorder, run, runner.guard.clone());
+            record_session(&mut console, &journal, &section, runner)?;
+            for waiting in console.postponed {
+                journal.log().not_played(waiting.place.line, redacted(&waiting.text));
+            }
         }
         recorder.finish();
-        if recorder.has_skipped_prompts.get() {
-            has_skipped_prompts = true;
-        }
-        // `record` goes on after the failures of this session, even if a later session asks for `--on-error stop`.
-        if stop_rule == StopRule::OnRequest && !recorder.stop_rule.heeds_failures() {
-            let mut log = journal.log();
-            log.tolerated_commands = log.commands.len();
-        }
+        has_skipped_prompts |= recorder.has_skipped_prompts.get();
         check_directives()?;
     }
 
@@ -115,7 +100,12 @@ fn record_session(
         if directive(&body).is_none() {
             journal.trim_banner(banner_start, &[], shell.is_some());
         }
-        journal.run(shell, options.on_error, runner);
+        let Some(shell) = shell else {
+            journal.log().checks_startup = true;
+            return;
+        };
+        journal.run_commands(shell, runner);
+        shell.say_goodbye();
     };
     runner.session_with_pin(section.target, console, options, pin, work).map_err(Finding::unusable)
 }

@@ -6,11 +6,9 @@
 
 use std::cell::RefCell;
 
-use super::player::SharedPlayer;
 use crate::runner::{PinUse, Runner, SessionOptions, Target, ToolSession};
 use crate::tools::cmu::Caution;
 use crate::tools::{Tool, kmu};
-use crate::transcript::compare::stop::StopRule;
 use crate::transcript::finding::Finding;
 use crate::transcript::journal::Journal;
 use crate::transcript::password::pin_use;
@@ -25,8 +23,6 @@ struct Sessions<'s, S> {
     player: &'s RefCell<Player<S>>,
     journal: Journal,
     runner: &'s Runner,
-    /// What ends the run early, so that later commands cannot do harm. The rule does not apply on a test cluster.
-    stop_rule: StopRule,
     pause: Option<Pause<'s>>,
 }
 
@@ -44,7 +40,6 @@ pub(crate) fn play<S: Stage>(
     mut player: Player<S>,
     turns: &[Turn],
     runner: &Runner,
-    stop_rule: StopRule,
     pause: Option<Pause<'_>>,
 ) -> Result<Playback, Finding> {
     player.pause_line = pause.map(|pause| pause.line);
@@ -52,10 +47,10 @@ pub(crate) fn play<S: Stage>(
     let player = RefCell::new(player);
     // A session borrows its console for as long as it is open, and any turn may start a session. So each turn gets a
     // console of its own, and all consoles read from the one player.
-    let mut consoles: Vec<SharedPlayer<'_, S>> = turns.iter().map(|_| SharedPlayer(&player)).collect();
+    let mut consoles = vec![&player; turns.len()];
     let mut unused_consoles = consoles.iter_mut();
-    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, runner, stop_rule, pause };
-    let playback = run_turns(&player, turns, runner, stop_rule, |turn, next| match unused_consoles.next() {
+    let mut sessions = Sessions { open: Vec::new(), player: &player, journal, runner, pause };
+    let playback = run_turns(&player, turns, runner, |turn, next| match unused_consoles.next() {
         Some(console) => sessions.take_turn(turn, next, console),
         None => Ok(()),
     });
@@ -68,18 +63,17 @@ fn run_turns<S: Stage>(
     player: &RefCell<Player<S>>,
     turns: &[Turn],
     runner: &Runner,
-    stop_rule: StopRule,
     mut session: impl FnMut(&Turn, Option<&Turn>) -> Result<(), Finding>,
 ) -> Result<Playback, Finding> {
     let journal = player.borrow().journal();
-    journal.log().origins = runner.origins.clone();
+    journal.join(runner);
     for (index, turn) in turns.iter().enumerate() {
         player.borrow_mut().play_until(turn.end);
         if player.borrow_mut().has_diverged() {
             player.borrow_mut().abandon_turn();
             continue;
         }
-        player.borrow_mut().read_comments_under(|| stop_rule.for_session(runner));
+        player.borrow_mut().read_comments();
         player.borrow_mut().evaluation.check_directives(&journal)?;
         let has_lines = !player.borrow().rest().is_empty();
         let has_stopped = journal.log().has_stopped || player.borrow().evaluation.stopped_at.is_some();
@@ -122,7 +116,7 @@ impl<'s, S: Stage> Sessions<'s, S> {
 
         if let Some(mut session) = session {
             self.runner.resume_session(tool);
-            self.journal.run_commands(session.shell(), options.on_error, self.runner);
+            self.journal.run_commands(session.shell(), self.runner);
             if let Some(pause) = self.pause.filter(|_| self.player.borrow().is_paused()) {
                 (pause.take_over)(session, turn.target);
             } else if self.player.borrow().is_waiting() && !is_single_command {
@@ -141,19 +135,14 @@ impl<'s, S: Stage> Sessions<'s, S> {
         Ok(())
     }
 
-    /// Returns the options for a turn's session. Also gives the player its stop rule, and the options that answer
+    /// Returns the options for a turn's session. Also gives the player the options that answer
     /// prompts.
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
-        let is_test = self.runner.clusters.supports_directives();
+        let is_test = self.runner.clusters.kind.accepts_directives;
         // A test cluster has nothing to lose, so a page that omits a confirmation runs there as if with `--yes`.
         let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
-        let mut options = self.runner.options(SessionOptions { caution, ..SessionOptions::default() });
-        player.stop_rule = self.stop_rule.for_session(self.runner);
-        // Unless this is a test cluster, changes are permanent. The command line then overrides the file.
-        if !is_test && let Some(on_error) = self.runner.environment.arguments.on_error {
-            options.on_error = on_error;
-        }
+        let options = self.runner.options(SessionOptions { caution, ..SessionOptions::default() });
         player.evaluation.is_on_test_cluster = is_test;
         player.take_over_answering(options)
     }

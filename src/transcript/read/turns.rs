@@ -56,6 +56,7 @@ pub(crate) fn turns(transcript: &str) -> Vec<Turn> {
         end: section.offset.saturating_add(section.lines.len()),
         target: section.target,
         ends_sessions: true,
+        restarts_tool: false,
         shows_banner: false,
     };
     sections(&lines).iter().map(turn).collect()

@@ -48,9 +48,6 @@ pub struct Playback {
     /// The line of the last command that a second run can reach without using a pipe or a device again.
     pub(crate) last_command_before_stream: usize,
     pub(crate) played_as: PlayedAs,
-    /// The line of the first step on which a later deletion may rely in vain: a command that has failed in a file
-    /// without output, or a step that was not played. `None` on a test cluster, and under `--on-error continue`.
-    pub(crate) unsafe_step: Option<usize>,
     /// One entry for each command whose confirmation or password prompt has an answer in `text` that nobody has given.
     /// These concern only `--update`, because `record` is meant to show what a pipe would do.
     pub(crate) invented_answers: Vec<InventedAnswer>,
@@ -104,7 +101,6 @@ impl Playback {
         // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();
         let mut playback = Self {
-            unsafe_step: evaluation.unsafe_step(&unplayed, runner),
             mask: if is_clean { Mask::default() } else { Mask::of(&text) },
             text,
             unplayed,
@@ -287,7 +283,7 @@ fn unstable(result: &CommandResult, runner: &Runner) -> Vec<Unstable> {
     let mut unstable = result.unstable.clone();
     // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles.
     // `cloudhsm-cli` prints a handle as a reference of 16 hex digits, and the older tools print it after a label.
-    if runner.clusters.is_configured() {
+    if runner.clusters.dev.is_none() {
         for handle in result.new_keys() {
             unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
             unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));

@@ -1,22 +1,22 @@
 //! The old side of a check: runs the scripts' lines through `cloudhsm_mgmt_util` and `key_mgmt_util`, in this process.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::{io, mem};
 
 use super::ProofError;
 use super::preparation::PreparedCluster;
 use crate::hsms::Site;
-use crate::runner;
-use crate::runner::SessionOptions;
+use crate::runner::{self, OnError, SessionOptions};
 use crate::tools::cmu::Caution;
 use crate::tools::command_log::is_masked;
 use crate::tools::grammar::PROMPTED;
-use crate::tools::outcome::Outcome;
+use crate::tools::outcome::CommandResult;
 use crate::tools::{self, Tool};
 use crate::translate::source::{Command, Session};
 use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
 use crate::ui::{EchoedBy, Script};
+use hsm::Hsm;
 use protocol::user::{FIRST_PASSWORD, UserId};
 
 /// The result of running one command.
@@ -27,6 +27,23 @@ pub(super) struct Run {
     pub(super) handles: Vec<u32>,
     /// The users that the command's server had before the command. Outside server mode, that is server 0.
     pub(super) users: BTreeMap<UserId, User>,
+}
+
+impl Run {
+    /// `hsms` has the state of each server before the command.
+    fn of(result: &CommandResult, step: &Step, hsms: &[Hsm]) -> Option<Self> {
+        // If the test cluster lacks the server, `server N` has failed, and the tool is not in server mode.
+        let hsm = step.server.and_then(|server| hsms.get(server)).or(hsms.first())?;
+        let reason = || result.error.as_ref().map_or("it was not confirmed".to_owned(), ToString::to_string);
+        Some(Self {
+            failure: (!result.outcome.is_success()).then(reason),
+            handles: result.new_keys().map(|handle| handle.0).collect(),
+            users: hsm
+                .users()
+                .map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned())))
+                .collect(),
+        })
+    }
 }
 
 /// Runs all sessions. Returns, for each session, the result of each command, or `None` if it did not run.
@@ -55,33 +72,18 @@ fn run_session(
     // With `--yes`, the tool takes its confirmation prompts as answered.
     let caution = if session.is_confirmed { Caution::Taken } else { Caution::Asked };
 
-    // `shell` is the command loop of the tool. Once the tool has quit, `shell` is `None`, and the remaining commands do
-    // not run.
-    let run_commands = |mut shell: Option<&mut dyn tools::Session>| {
-        let mut run_next = |step: &Step| {
-            let hsms = prepared.runner.clusters.snapshots();
-            // If the test cluster lacks the server, `server N` has failed, and the tool is not in server mode.
-            let hsm = step.server.and_then(|server| hsms.get(server)).or(hsms.first())?;
-            let users =
-                hsm.users().map(|(id, user)| (id, (user.user_type, user.name.as_str().to_owned()))).collect();
-            let result = runner::next_result(*shell.as_mut()?)?;
-            let outcome = result.outcome;
-            if outcome == Outcome::Quit {
-                shell.take()?.say_goodbye();
-            }
-            let reason =
-                || result.error.as_ref().map_or("it was not confirmed".to_owned(), ToString::to_string);
-            let handles = result.new_keys().map(|handle| handle.0).collect();
-            Some(Run { failure: (!outcome.is_success()).then(reason), handles, users })
-        };
-        let runs = session
-            .commands
-            .iter()
-            .zip(&translated.steps)
-            .map(|(command, step)| if should_run(command) { run_next(step) } else { None })
-            .collect();
+    let run_commands = |shell: Option<&mut dyn tools::Session>| {
+        let mut runs: Vec<Option<Run>> = session.commands.iter().map(|_| None).collect();
+        let all = session.commands.iter().zip(&translated.steps).zip(&mut runs);
+        let mut pending = all.filter(|((command, _), _)| should_run(command));
+        let mut hsms = prepared.runner.clusters.snapshots();
         if let Some(shell) = shell {
-            shell.say_goodbye();
+            runner::run(shell, OnError::Continue, |result| {
+                let before = mem::replace(&mut hsms, prepared.runner.clusters.snapshots());
+                if let Some(((_, step), run)) = pending.next() {
+                    *run = Run::of(&result, step, &before);
+                }
+            });
         }
         runs
     };

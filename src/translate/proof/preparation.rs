@@ -91,7 +91,7 @@ impl PreparedCluster {
         for variable in &state.variables {
             let value = match &variable.origin {
                 Origin::Password(_, value) => value.as_ref().map(|value| value.expose().to_owned()),
-                Origin::File(path) => files::read_line(path, 0).ok().map(|(line, _)| line.to_string()),
+                Origin::File(path) => files::read_line(path).ok().map(|line| line.to_string()),
                 Origin::Cluster(server) => Some(self.runner.clusters.site_of(*server).id().to_owned()),
                 Origin::Config(_) => None,
             };

@@ -34,6 +34,11 @@ impl CarryOver {
         self.state().server = server;
     }
 
+    /// Returns and forgets the server that the current source has selected.
+    pub(super) fn take_server(&self) -> Option<usize> {
+        self.state().server.take()
+    }
+
     /// Forgets the changes so far, because the next source is not responsible for them.
     pub(super) fn end_source(&self) {
         let mut state = self.state();

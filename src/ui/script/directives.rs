@@ -1,10 +1,7 @@
-//! Decides when a script's directives, the lines that begin with `#!`, go to the listener that runs them.
+//! Decides when a script's directives, the lines that begin with `#!`, are due.
 //!
-//! A directive normally runs just before the line below it is used, as a command or as the answer to a prompt. On a
-//! lasting cluster, two more rules keep a deletion from following a step that has not succeeded:
-//!
-//! * At a prompt that gets no answer, a directive that deletes a key or a user waits until the command has ended.
-//! * Below `quit`, no session starts if a command above that session is left out.
+//! A directive is due just before the line below it is used, as a command or as the answer to a prompt. Below `quit`,
+//! only those directives are due that begin another session.
 //!
 //! Unless the cluster accepts all directives, no session starts below `quit` at all, because operators keep commands
 //! there that must not run. A test cluster would run that session, so the script warns.
@@ -13,96 +10,45 @@ use std::collections::VecDeque;
 use std::io::{Read, Write};
 
 use super::input::Waiting;
-use super::{EchoedBy, MAX_SKIPPED, Script};
+use super::{EchoedBy, MAX_SKIPPED, Origin, Script, UnlessDirective};
 use crate::ui::line::{RawLine, is_directive, starts_with_hash};
-use crate::ui::{Console, DirectiveSupport, Safeguards, make_safe_for_expect, report};
+use crate::ui::{Below, DirectiveLine, DirectiveSupport, make_safe_for_expect, report};
 
 const SESSION_NOT_RUN: &str = "the session that begins here does not run, because on a lasting cluster a script \
     ends at quit or exit; to run the session, move it above that line";
 
-/// The directives that a script has read, but not run yet.
+/// The directives that a script has read, but not returned yet, each with its line number.
 #[derive(Default)]
 pub(super) struct Directives {
-    /// `None` if the script knows nothing about its cluster, as in a syntax check.
     pub(super) support: Option<DirectiveSupport>,
-    /// The directives above the next line. They take effect only when that line is consumed, because a prompt may just
-    /// peek at it.
-    pub(super) queued: VecDeque<DirectiveLine>,
-    /// The directives that wait until the current command has ended.
-    postponed: VecDeque<DirectiveLine>,
+    /// The directives above the next line. They are due only when that line is consumed, because a prompt may just peek
+    /// at it.
+    pub(super) queued: VecDeque<(usize, String)>,
     /// The directives that were found below `quit`, and begin another session once the current one has ended.
-    found: VecDeque<DirectiveLine>,
-}
-
-/// A directive, with its line number in the current source.
-pub(super) struct DirectiveLine {
-    pub(super) number: usize,
-    pub(super) line: String,
-}
-
-impl Directives {
-    fn safeguards(&self) -> Option<&Safeguards> {
-        self.support.as_ref()?.safeguards.as_ref()
-    }
-
-    fn will_end_session(&self) -> bool {
-        self.support
-            .as_ref()
-            .is_some_and(|it| self.queued.iter().any(|queued| (it.is_session_start)(&queued.line)))
-    }
+    found: VecDeque<(usize, String)>,
+    /// The number of the first command between `quit` and those directives.
+    left_out: Option<usize>,
 }
 
 impl<R: Read, W: Write> Script<R, W> {
-    /// Runs the directives that are due between two commands, until one of them ends the session.
-    pub(super) fn run_directives(&mut self) {
-        while !self.is_halted
-            && let Some(directive) =
-                self.directives.postponed.pop_front().or_else(|| self.directives.queued.pop_front())
-        {
-            self.run_directive(&directive);
-        }
-    }
-
-    /// Runs the directives above the line that a running command has read.
-    ///
-    /// If that line is no answer, the command is likely to fail, and its failure may end the script. So on a lasting
-    /// cluster, a deletion is postponed. The set-up below a postponed deletion is postponed too, because it may rely on
-    /// the deletion, for example by creating the user again.
-    pub(super) fn run_directives_at_prompt(&mut self, read: &RawLine) {
-        // Below a directive that ends the session, the line is meant for the next session.
-        let is_answered = matches!(read, RawLine::Line(line) if self.looks_like_answer(line))
-            && !self.directives.will_end_session();
-
-        while !self.is_halted
-            && let Some(directive) = self.directives.queued.pop_front()
-        {
-            let line = &directive.line;
-            let must_wait = match self.directives.safeguards() {
-                None => false,
-                Some(rules) if self.directives.postponed.is_empty() => {
-                    !is_answered && (rules.is_deletion)(line)
-                }
-                Some(rules) => (rules.is_deletion)(line) || (rules.is_setup)(line),
-            };
-            if must_wait {
-                self.directives.postponed.push_back(directive);
-            } else {
-                self.run_directive(&directive);
-            }
-        }
-    }
-
-    fn run_directive(&mut self, directive: &DirectiveLine) {
-        self.progress.note_directive(self.place(directive.number));
-        self.is_halted = !(self.on_comment)(&directive.line);
-        if self.is_halted {
-            self.progress.note_session_end();
-        }
+    /// Returns what has been read, unless a directive above it is due. The line is then put back.
+    pub(super) fn after_directives(&mut self, read: RawLine) -> UnlessDirective<RawLine> {
+        let Some((number, text)) = self.directives.queued.pop_front() else { return Ok(read) };
+        let Directives { support, queued, .. } = &self.directives;
+        let is_for_next_session =
+            support.as_ref().is_some_and(|it| queued.iter().any(|(_, line)| (it.is_session_start)(line)));
+        let below = match &read {
+            RawLine::Line(line) if self.looks_like_answer(line) && !is_for_next_session => Below::Answer,
+            RawLine::Line(_) | RawLine::Rejected(..) => Below::Other,
+            RawLine::End => Below::End,
+        };
+        self.pushed_back = Some(read);
+        Err(DirectiveLine { text, place: self.place_of(number), below, left_out: None })
     }
 
     /// Returns whether a line that a prompt has taken was written for that prompt. Some prompts also take a command, or
     /// a blank line, which may be there only to separate two steps.
-    pub(crate) fn looks_like_answer(&self, line: &str) -> bool {
+    fn looks_like_answer(&self, line: &str) -> bool {
         let is_command = self.passwords.rules.as_ref().is_some_and(|rules| rules.is_whole_command(line));
         !line.trim().is_empty() && !is_command
     }
@@ -121,19 +67,19 @@ impl<R: Read, W: Write> Script<R, W> {
         is_start.is_some_and(|is_start| self.find_directive(is_start))
     }
 
-    /// Runs the directive that an earlier search has found, or else the next one that `is_wanted` accepts. The
-    /// directives right above it run first.
-    pub(super) fn run_next_directive(&mut self, is_wanted: fn(&str) -> bool) {
-        let was_found_earlier = !self.directives.found.is_empty();
-        if was_found_earlier || (self.echoed_by == EchoedBy::Console && self.find_directive(is_wanted)) {
-            self.directives.queued.append(&mut self.directives.found);
-            self.run_directives();
+    /// Returns the next of the directives that begin another session below `quit`.
+    pub(super) fn next_session_directive(&mut self) -> Option<DirectiveLine> {
+        if self.directives.found.is_empty() && self.echoed_by == EchoedBy::Console {
+            self.find_next_session();
         }
+        let (number, text) = self.directives.found.pop_front()?;
+        let left_out = self.directives.left_out.take().map(|line| self.place_of(line));
+        Some(DirectiveLine { text, place: self.place_of(number), below: Below::Other, left_out })
     }
 
     /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
-    /// one that is to run. That directive and those right above it are then in `found`, and the safeguards know of a
-    /// skipped command. If the cluster runs no session below `quit`, this only warns of the directive.
+    /// one that is to run. That directive and those right above it are then in `found`. If the cluster runs no session
+    /// below `quit`, this only warns of the directive.
     fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
         if self.directives.support.as_ref().is_some_and(|support| !support.accepts_all) {
             self.warn_of_session_below(is_wanted);
@@ -147,9 +93,9 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::Line(line) if is_directive(&line) => {
                     let is_found = is_wanted(&line);
                     first_directive.get_or_insert(self.line_number);
-                    self.directives.found.push_back(DirectiveLine { number: self.line_number, line });
+                    self.directives.found.push_back((self.line_number, line));
                     if is_found {
-                        self.note_left_out(first_skipped);
+                        self.directives.left_out = first_skipped;
                         return true;
                     }
                 }
@@ -173,7 +119,7 @@ impl<R: Read, W: Write> Script<R, W> {
     fn warn_of_session_below(&mut self, is_start: fn(&str) -> bool) {
         let Some(name) = self.name().map(String::from) else { return };
         // The rest of standard input may be meant for the next program, so a mere warning must not consume it.
-        let is_on_stdin = !self.is_in_named_source() || files::is_standard_input(&name);
+        let is_on_stdin = self.origin == Some(Origin::StandardInput) || files::is_standard_input(&name);
         let waiting = if is_on_stdin { Waiting::OnlyBuffered } else { Waiting::Never };
 
         for _ in 0..MAX_SKIPPED {
@@ -185,12 +131,6 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::Line(_) | RawLine::Rejected(..) => {}
                 RawLine::End => return,
             }
-        }
-    }
-
-    fn note_left_out(&self, line_number: Option<usize>) {
-        if let (Some(safeguards), Some(number)) = (self.directives.safeguards(), line_number) {
-            safeguards.left_out.get_or_init(|| format!("{}:{number}", self.name().unwrap_or("stdin".into())));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use std::{fs, mem};
 
 use zeroize::Zeroizing;
@@ -34,15 +35,15 @@ pub(super) enum Waiting {
 impl<R: Read, W: Write> Script<R, W> {
     /// Returns the next line, starting with one that a prompt has pushed back.
     pub(super) fn next(&mut self, waiting: Waiting) -> RawLine {
-        if let Some(line) = self.pushed_back.take() {
-            return RawLine::Line(line);
+        if let Some(read) = self.pushed_back.take() {
+            return read;
         }
         self.line_number = self.line_number.saturating_add(1);
-        self.read(waiting)
+        self.read_raw(waiting)
     }
 
     /// Reads one line, which may end in CR, LF or CR LF, and strips the ending.
-    fn read(&mut self, waiting: Waiting) -> RawLine {
+    fn read_raw(&mut self, waiting: Waiting) -> RawLine {
         // The line may be a password, and a growing string would leave copies in memory.
         let mut line = Zeroizing::new(String::with_capacity(LINE_CAPACITY));
         let mut bytes_read = 0_usize;
@@ -96,7 +97,7 @@ impl<R: Read, W: Write> Script<R, W> {
         self.pushed_back.is_none()
             && self.input.buffer().is_empty()
             && match &self.origin {
-                Some(Origin::StandardInput) => !has_input(),
+                Some(Origin::StandardInput) => !has_input(Duration::ZERO),
                 Some(Origin::Named(name)) => fs::metadata(name).is_ok_and(|source| !source.is_file()),
                 None => false,
             }

@@ -1,10 +1,11 @@
 //! The console for scripts, which have one command per line. A prompt is answered by the next line.
 //!
-//! A line that begins with `#` is a comment. A line that begins with `#!` is a *directive*, which goes to the listener
-//! that [`Console::on_comment`] has set. A directive can end the session, for example to start another tool, which then
-//! reads the remaining lines.
+//! A line that begins with `#` is a comment. A line that begins with `#!` is a *directive*, which the script returns
+//! when it is due. A directive can end the session, for example to start another tool, which then reads the remaining
+//! lines.
 
 mod carry_over;
+mod console;
 mod directives;
 mod file;
 mod input;
@@ -16,28 +17,25 @@ mod sources;
 use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal, Write};
-use std::rc::Rc;
 
-use super::diagnostics::{report, report_advice};
-use super::line::{RawLine, is_directive, starts_with_hash};
-use super::line_rules::is_spaced_comment;
-use super::no_echo::NoEcho;
+use super::diagnostics::report;
+use super::line::{RawLine, is_directive};
 use super::sanitize::shown;
 use super::signals::SignalWatch;
-use super::{Console, DirectiveSupport, Input, IsAnswer, LineRules, OnComment, Redact};
-use directives::{DirectiveLine, Directives};
-use files::{AccessError, TextReader, UnusualSpace};
+use super::type_ahead::TypeAhead;
+use super::{DirectiveLine, Input, IsAnswer, Place, Redact};
+use directives::Directives;
+use files::{AccessError, TextReader};
 use input::Waiting;
 use output::Output;
 use passwords::Passwords;
-use protocol::Secret;
 
 pub(crate) use carry_over::CarryOver;
 pub(crate) use file::{read_script, warn_of_spaces};
 pub(crate) use input::has_reported_unusable_file;
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
-pub(crate) use progress::Progress;
+pub use progress::Progress;
 pub(super) use sources::open_file;
 pub(crate) use sources::{ScriptDirectory, Source};
 
@@ -80,12 +78,13 @@ pub struct Script<R, W> {
     /// The line number of the last command.
     command_line_number: usize,
     signals: SignalWatch,
-    /// A command that was read in place of an answer, and is to be returned next.
-    pushed_back: Option<String>,
+    /// A line that is to be read again: a command in place of an answer, or the line below a directive.
+    pushed_back: Option<RawLine>,
     passwords: Passwords,
-    on_comment: OnComment,
-    /// Set once the directive listener has ended the session.
-    is_halted: bool,
+    /// Set from printing a prompt until it gets its line, so that a directive does not repeat the prompt.
+    is_prompt_open: bool,
+    /// Used only if the lines are typed at a terminal, as they are in a session behind `tee`.
+    type_ahead: TypeAhead,
     directives: Directives,
     progress: Progress,
 }
@@ -98,6 +97,9 @@ pub enum Origin {
     /// A named source, such as a file.
     Named(String),
 }
+
+/// What a prompt has read, or else a directive that is due first.
+type UnlessDirective<T> = Result<T, DirectiveLine>;
 
 /// The party that echoes a line after its prompt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,8 +140,8 @@ impl<R: io::Read, W: Write> Script<R, W> {
             signals: SignalWatch::default(),
             pushed_back: None,
             passwords: Passwords::default(),
-            on_comment: Box::new(|_| true),
-            is_halted: false,
+            is_prompt_open: false,
+            type_ahead: TypeAhead::default(),
             directives: Directives::default(),
             progress: Progress::default(),
         }
@@ -170,8 +172,8 @@ impl<R: io::Read, W: Write> Script<R, W> {
             signals: self.signals,
             pushed_back: self.pushed_back,
             passwords: self.passwords,
-            on_comment: self.on_comment,
-            is_halted: self.is_halted,
+            is_prompt_open: self.is_prompt_open,
+            type_ahead: self.type_ahead,
             directives: self.directives,
             progress: self.progress,
         }
@@ -200,6 +202,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.pushed_back.is_some()
     }
 
+    /// Returns the number of the last line that was read. The end of the input counts as a line.
+    pub(crate) fn line_number(&self) -> usize {
+        self.line_number
+    }
+
     /// Returns the sanitized name under which failed lines are reported, or `None` if they are not reported.
     pub(crate) fn name(&self) -> Option<Cow<'_, str>> {
         match (&self.origin, self.echoed_by) {
@@ -210,19 +217,20 @@ impl<R: io::Read, W: Write> Script<R, W> {
         }
     }
 
-    /// Returns the script's name with a line number, unless failed lines are not reported.
-    fn place(&self, line: usize) -> Option<String> {
-        self.name().map(|name| format!("{name}:{line}"))
+    fn place_of(&self, line: usize) -> Place {
+        Place { source: self.name().map(String::from), line }
     }
 
     /// Notes what has been read in place of a command.
     fn note_progress(&self, input: &Input<String>) {
         match input {
-            Input::Ended if self.is_halted || self.lost => {}
+            Input::Ended if self.lost => {}
             Input::Ended => self.progress.note_end(),
             Input::Given(_) if self.is_quitting => self.progress.note_end(),
             Input::Given(line) if self.is_blank(line) => {}
-            Input::Given(_) | Input::Interrupted => self.progress.note_command(self.place(self.line_number)),
+            Input::Given(_) | Input::Interrupted => {
+                self.progress.note_command(self.place_of(self.line_number).shown())
+            }
         }
     }
 
@@ -239,11 +247,11 @@ impl<R: io::Read, W: Write> Script<R, W> {
     /// Prints a prompt, and reads lines until `is_wanted` accepts one. Directives among the skipped lines are queued.
     fn next_line_after_prompt(&mut self, prompt: &str, mut is_wanted: impl FnMut(&str) -> bool) -> RawLine {
         self.write_prompt(prompt);
-        while !self.is_halted {
+        loop {
             match self.next(Waiting::Allowed) {
                 RawLine::Line(line) if !is_wanted(&line) => {
                     if is_directive(&line) {
-                        self.directives.queued.push_back(DirectiveLine { number: self.line_number, line });
+                        self.directives.queued.push_back((self.line_number, line));
                     }
                 }
                 // A comment may be in any encoding, but an undecodable directive must be reported.
@@ -251,7 +259,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
                 read => return read,
             }
         }
-        RawLine::End
     }
 
     fn echo(&mut self, text: &str) {
@@ -259,30 +266,24 @@ impl<R: io::Read, W: Write> Script<R, W> {
     }
 
     fn write_prompt(&mut self, prompt: &str) {
-        self.write(|output| output.prompt(prompt));
-    }
-
-    /// Runs the directives above the line that a command's prompt has read, and then echoes that line.
-    fn echo_answer(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
-        self.run_directives_at_prompt(&read);
-        self.echo_line(read, redact)
-    }
-
-    /// Puts a line back, because a directive above it has ended the session.
-    fn leave_for_next_session(&mut self, read: RawLine) {
-        if let RawLine::Line(line) = read {
-            self.pushed_back = Some(line);
+        if !self.is_prompt_open && !prompt.is_empty() {
+            self.is_prompt_open = true;
+            self.write(|output| output.prompt(prompt));
         }
     }
 
-    /// Echoes the redacted line after its prompt. The directives above the line must have run.
+    /// Echoes the line that a command's prompt has read, once the directives above it have run.
+    fn echo_answer(
+        &mut self,
+        read: RawLine,
+        redact: impl Fn(&str) -> String,
+    ) -> UnlessDirective<Input<String>> {
+        let read = self.after_directives(read)?;
+        Ok(self.echo_line(read, redact))
+    }
+
+    /// Echoes the redacted line after its prompt.
     fn echo_line(&mut self, read: RawLine, redact: impl Fn(&str) -> String) -> Input<String> {
-        if self.is_halted {
-            self.leave_for_next_session(read);
-            self.echo("\n");
-            return Input::Ended;
-        }
-
         match read {
             RawLine::Line(line) => {
                 if self.echoed_by == EchoedBy::Console {
@@ -308,179 +309,6 @@ impl<R: io::Read, W: Write> Script<R, W> {
                 Input::Ended
             }
         }
-    }
-}
-
-impl<R: io::Read, W: Write> Console for Script<R, W> {
-    fn line(&mut self, prompt: &str) -> Input<String> {
-        self.signals.set_running(false);
-        if self.signals.caught().is_some() {
-            return Input::Ended;
-        }
-        if !self.is_halted {
-            self.progress.note_reading();
-        }
-        let input = self.read_command(prompt);
-        self.command_line_number = self.line_number;
-        self.is_quitting = matches!(&input, Input::Given(line) if self.is_quit(line));
-        self.note_progress(&input);
-        if let Input::Given(line) = &input
-            && let Some(space) = UnusualSpace::find(line)
-        {
-            self.report_failure(&space.to_string());
-        }
-        input
-    }
-
-    fn answer(&mut self, prompt: &str) -> Input<String> {
-        if self.signals.caught().is_some() {
-            return Input::Ended;
-        }
-        // The answer may be a file's name that begins with `#`, so a comment needs a space after its `#` here.
-        let is_answer = |line: &str| !is_spaced_comment(line) && !is_directive(line);
-        let read = self.next_line_after_prompt(prompt, is_answer);
-        // Redact the answer, because the line may have been meant as a command with a password.
-        self.echo_answer(read, self.redact)
-    }
-
-    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        self.choose_skipping(prompt, is_answer, &|_| false)
-    }
-
-    fn choose_skipping(
-        &mut self,
-        prompt: &str,
-        is_answer: &dyn Fn(&str) -> bool,
-        is_leftover: &dyn Fn(&str) -> bool,
-    ) -> Option<Input<String>> {
-        if self.signals.caught().is_some() {
-            return Some(Input::Ended);
-        }
-
-        let is_typed = self.echoed_by == EchoedBy::Terminal;
-        let is_wanted = |line: &str| !starts_with_hash(line) && (is_typed || !is_leftover(line));
-        match self.next_line_after_prompt(prompt, is_wanted) {
-            RawLine::Line(line) if !line.trim().is_empty() && !is_answer(&line) => {
-                self.pushed_back = Some(line);
-                None
-            }
-            read => Some(self.echo_answer(read, self.redact)),
-        }
-    }
-
-    fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        if self.signals.caught().is_some() {
-            return Input::Ended;
-        }
-        let no_echo = (self.echoed_by == EchoedBy::Terminal).then(NoEcho::on_stdin);
-        self.output.prompt_stream = self.passwords.prompt_stream;
-        let input = self.read_password(prompt);
-        if no_echo.is_some() && !self.has_pushed_back() {
-            // The Enter after the password was not echoed either.
-            self.echo("\n");
-        }
-        self.output.prompt_stream = None;
-        input
-    }
-
-    #[expect(private_interfaces, reason = "only this crate's tools have such rules")]
-    fn expect_commands(&mut self, rules: Rc<dyn LineRules>, missing: MissingPassword) {
-        self.passwords.rules = Some(rules);
-        self.passwords.missing = missing;
-    }
-
-    fn rejected_line(&self) -> Option<Secret> {
-        self.passwords.rejected_line.clone()
-    }
-
-    fn last_command_line_number(&self) -> Option<usize> {
-        Some(self.command_line_number)
-    }
-
-    #[expect(private_interfaces, reason = "only this crate's programs report the progress")]
-    fn progress(&self) -> Option<&Progress> {
-        Some(&self.progress)
-    }
-
-    fn masks_line(&self) -> bool {
-        self.passwords.is_masked
-    }
-
-    fn print(&mut self, text: &str) {
-        self.write(|output| output.print(text));
-    }
-
-    fn record(&mut self, make: &mut dyn FnMut(&str) -> String) {
-        self.write(|output| output.record(make));
-    }
-
-    fn report_failure(&mut self, message: &str) {
-        self.report_at(self.command_line_number, message);
-    }
-
-    fn advise(&mut self, message: &str) {
-        if self.origin.is_some() {
-            report_advice(message);
-        }
-    }
-
-    fn has_diagnostics(&self) -> bool {
-        self.origin.is_some()
-    }
-
-    fn is_aws_compatible(&self) -> bool {
-        false
-    }
-
-    fn may_name_password(&self) -> bool {
-        !io::stderr().is_terminal()
-    }
-
-    fn prints_only_answers(&self) -> bool {
-        self.output.is_separate()
-    }
-
-    fn skip_to_directive(&mut self, is_wanted: fn(&str) -> bool) {
-        self.run_next_directive(is_wanted);
-    }
-
-    fn support_directives(&mut self, support: DirectiveSupport) {
-        self.directives.support = Some(support);
-    }
-
-    fn on_comment(&mut self, listener: OnComment) {
-        self.on_comment = listener;
-    }
-
-    fn resume(&mut self, redact: Redact, is_answer: IsAnswer) {
-        self.is_halted = false;
-        self.redact = redact;
-        self.is_answer = is_answer;
-    }
-
-    fn begin_command(&mut self) {
-        self.signals.set_running(true);
-        self.is_in_command = !self.is_quitting;
-    }
-
-    fn end_command(&mut self) {
-        self.is_in_command = false;
-    }
-
-    fn ended_by(&self) -> Option<i32> {
-        self.signals.caught()
-    }
-
-    fn reads_standard_input(&self) -> bool {
-        self.origin == Some(Origin::StandardInput) || self.has_stdin_source
-    }
-
-    fn is_in_named_source(&self) -> bool {
-        matches!(self.origin, Some(Origin::Named(_)))
-    }
-
-    fn is_lost(&self) -> bool {
-        self.lost
     }
 }
 

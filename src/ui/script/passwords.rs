@@ -13,12 +13,14 @@ use rustix::process::getpgrp;
 use rustix::termios::tcgetpgrp;
 use zeroize::Zeroizing;
 
-use super::{EchoedBy, Origin, Script};
+use super::{EchoedBy, Origin, Script, UnlessDirective};
 use crate::ui::diagnostics::report_advice;
 use crate::ui::line::{RawLine, starts_with_hash};
 use crate::ui::line_rules::{LineRules, expects_password_line, is_remark};
 use crate::ui::redaction::redact_continued;
-use crate::ui::{Console, Input, Stream, redact_complete_line, redact_every_word, report};
+use crate::ui::{
+    ConsoleInput, ConsoleOutput, Input, Question, Stream, redact_complete_line, redact_every_word, report,
+};
 
 /// The reason why a password prompt has not taken the next line.
 pub(crate) const NOT_A_PASSWORD: &str = "the password is missing: the next line is a command or an answer";
@@ -54,13 +56,13 @@ pub(super) struct Passwords {
     was_assumed: bool,
     /// Set if the last line names no command and may be a password, so that all its words are echoed as `*`.
     pub(super) is_masked: bool,
-    /// The value for [`Console::rejected_line`].
+    /// The value of [`InputStatus::rejected`](crate::ui::InputStatus).
     pub(super) rejected_line: Option<Secret>,
     /// The last command, redacted, if it is going to prompt for a password. A person who is asked for that password is
     /// shown the command once, to know what the prompt is for.
     command_to_show: Option<String>,
     /// The earlier lines of a command that a backslash continues in the next line.
-    begun: Option<Zeroizing<String>>,
+    pub(super) begun: Option<Zeroizing<String>>,
 }
 
 impl<R: Read, W: Write> Script<R, W> {
@@ -74,15 +76,15 @@ impl<R: Read, W: Write> Script<R, W> {
     }
 
     /// Reads and echoes the next command line.
-    pub(super) fn read_command(&mut self, prompt: &str) -> Input<String> {
+    pub(super) fn read_command(&mut self, prompt: &str) -> UnlessDirective<Input<String>> {
         // If a person's prompt follows the script, the script must not end with an empty prompt of its own. So it
         // prints a prompt only when it has found a line for it.
         let (prompt_before, prompt_after) = if self.precedes_prompt { ("", prompt) } else { (prompt, "") };
-        let mut read = self.next_command_line(prompt_before);
+        let mut read = self.next_command_line(prompt_before)?;
         let begun = self.passwords.begun.take();
         // A backslash does not continue a command in another source.
         while begun.is_none() && self.moves_on_after(&read) {
-            read = self.next_command_line("");
+            read = self.next_command_line("")?;
         }
 
         self.passwords.is_masked = false;
@@ -92,27 +94,23 @@ impl<R: Read, W: Write> Script<R, W> {
             RawLine::Line(_) | RawLine::End => None,
         };
 
-        // After a directive that ends the session, the line is another tool's, and is read again.
-        if let RawLine::Line(line) = &read
-            && !self.is_halted
-        {
+        if let RawLine::Line(line) = &read {
             self.passwords.is_password_next = expects_password_line(line, self.redact);
             self.passwords.command_to_show =
                 self.passwords.is_password_next.then(|| redact_complete_line(self.redact, line));
             self.note_command(begun.as_deref().map(String::as_str), line);
         }
-        if self.precedes_prompt && (self.is_halted || matches!(read, RawLine::End)) {
-            self.leave_for_next_session(read);
-            return Input::Ended;
+        if self.precedes_prompt && matches!(read, RawLine::End) {
+            return Ok(Input::Ended);
         }
         self.write_prompt(prompt_after);
         let redact = if self.passwords.is_masked { redact_every_word } else { self.redact };
         let begun = begun.unwrap_or_default();
-        self.echo_line(read, |line| redact_continued(redact, &begun, line))
+        Ok(self.echo_line(read, |line| redact_continued(redact, &begun, line)))
     }
 
-    /// Prints a prompt, reads the next line that is meant as a command, and runs the directives above that line.
-    fn next_command_line(&mut self, prompt: &str) -> RawLine {
+    /// Prints a prompt, and reads the next line that is meant as a command.
+    fn next_command_line(&mut self, prompt: &str) -> UnlessDirective<RawLine> {
         // A command that fails before it prompts, for example on an invalid argument, leaves its password line unread.
         // Skip that line: treated as a command, it would be echoed.
         let mut is_password =
@@ -132,13 +130,8 @@ impl<R: Read, W: Write> Script<R, W> {
         };
 
         let read = self.next_line_after_prompt(prompt, is_wanted);
-        // If a backslash has continued the last line, its command is waiting for this one.
-        if self.passwords.begun.is_some() {
-            self.run_directives_at_prompt(&read);
-        } else {
-            self.run_directives();
-        }
-        read
+        let read = self.after_directives(read)?;
+        Ok(self.leaving_server_mode(read))
     }
 
     /// Decides whether to mask a line that was read as a command, and notes what the line says about the next one.
@@ -170,7 +163,7 @@ impl<R: Read, W: Write> Script<R, W> {
 
     /// Prompts for a password. If the next line is not a password, that line stays unread. The prompt then goes to a
     /// person if that is allowed and possible, and is cancelled otherwise.
-    pub(super) fn read_password(&mut self, prompt: &str) -> Input<Secret> {
+    pub(super) fn read_password(&mut self, prompt: &str) -> UnlessDirective<Input<String>> {
         self.passwords.is_password_next = false;
         self.passwords.is_password_likely = true;
         self.passwords.was_assumed = false;
@@ -194,31 +187,28 @@ impl<R: Read, W: Write> Script<R, W> {
             (allows_asking && confirms) || rules.as_ref().is_some_and(|rules| rules.is_whole_command(line))
         };
         match read {
-            RawLine::Line(line) if is_no_password(&line) => self.pushed_back = Some(line),
-            RawLine::End if may_ask && !self.lost && !self.is_halted => {}
+            RawLine::Line(line) if is_no_password(&line) => self.pushed_back = Some(RawLine::Line(line)),
+            RawLine::End if may_ask && !self.lost => {}
             read => {
                 if matches!(&read, RawLine::Line(line) if line.is_empty()) {
                     self.passwords.had_empty_password = true;
                 }
                 self.write_prompt(prompt_after);
-                return match self.echo_answer(read, |_| String::new()) {
-                    Input::Given(line) => Input::Given(Secret::new(line)),
-                    Input::Interrupted => Input::Interrupted,
-                    Input::Ended => {
-                        self.hint_at_unread_pipe();
-                        Input::Ended
-                    }
-                };
+                let input = self.echo_answer(read, |_| String::new())?;
+                if matches!(input, Input::Ended) {
+                    self.hint_at_unread_pipe();
+                }
+                return Ok(input);
             }
         }
 
         if may_ask && is_assumed {
             self.passwords.was_assumed = true;
-            return Input::Interrupted;
+            return Ok(Input::Interrupted);
         }
 
         if may_ask {
-            return self.ask_person(prompt);
+            return Ok(self.ask_person(prompt));
         }
 
         self.echo("\n");
@@ -227,21 +217,21 @@ impl<R: Read, W: Write> Script<R, W> {
             EchoedBy::Terminal => report(NOT_A_PASSWORD),
         }
         self.hint_at_unread_pipe();
-        Input::Interrupted
+        Ok(Input::Interrupted)
     }
 
     /// Call this if a password is missing. If the script is not on standard input, the user may have piped the password
     /// into the program. That pipe is not read, because it may as well be meant for a loop around the program.
     fn hint_at_unread_pipe(&mut self) {
         let is_named = matches!(self.origin, Some(Origin::Named(_)));
-        let was_stopped = self.lost || self.is_halted || self.signals.caught().is_some();
+        let was_stopped = self.lost || self.signals.caught().is_some();
         if is_named && !was_stopped && !self.passwords.had_empty_password && !io::stdin().is_terminal() {
             self.hint("With -c, -f or scriptfile, -hpswd takes no piped input; use -env NAME instead");
         }
     }
 
     /// Prompts a person at the terminal. The command is printed first, unless the terminal has shown it already.
-    fn ask_person(&mut self, prompt: &str) -> Input<Secret> {
+    fn ask_person(&mut self, prompt: &str) -> Input<String> {
         let is_shown = self.output.echoes_commands() && io::stdout().is_terminal();
         if let Some(command) = self.passwords.command_to_show.take()
             && !is_shown
@@ -250,7 +240,10 @@ impl<R: Read, W: Write> Script<R, W> {
         }
 
         let terminal = Script::new(io::stdin(), Stream::Error, self.redact, EchoedBy::Terminal);
-        terminal.named(Origin::StandardInput).with_signals(self.signals.clone()).secret(prompt)
+        terminal
+            .named(Origin::StandardInput)
+            .with_signals(self.signals.clone())
+            .ask(prompt, Question::Password)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::ui::plural::counted;
 /// A script's progress. The script notes what it reads, the command loop notes what runs, and the program or a signal
 /// thread takes the summary. So all clones of this value share their content.
 #[derive(Clone, Default)]
-pub(crate) struct Progress(Arc<Mutex<State>>);
+pub struct Progress(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {
@@ -68,7 +68,7 @@ impl Progress {
         state.next_command = place;
     }
 
-    pub(super) fn note_directive(&self, place: Option<String>) {
+    pub(crate) fn note_directive(&self, place: Option<String>) {
         self.state().last_directive = place;
     }
 

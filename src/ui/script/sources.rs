@@ -8,6 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::input::Waiting;
 use super::{CarryOver, EchoedBy, Origin, Script, stdin_echo};
 use crate::ui::line::RawLine;
 use crate::ui::sanitize::shown_path;
@@ -125,10 +126,22 @@ impl<R: Read, W: Write> Script<R, W> {
         self.carry_over.clone()
     }
 
+    /// If `read` is the `quit` of a file that has selected a server, and another source follows, returns the line `exit`
+    /// in its place. The `quit` is read again afterwards.
+    pub(super) fn leaving_server_mode(&mut self, read: RawLine) -> RawLine {
+        let quits_file = self.is_in_file
+            && matches!(&read, RawLine::Line(line) if self.has_later_sources() && self.is_quit(line));
+        if !quits_file || self.carry_over.take_server().is_none() {
+            return read;
+        }
+        self.pushed_back = Some(read);
+        RawLine::Line("exit".to_owned())
+    }
+
     /// Call this with what was read in place of a command. If that ends its source and another source follows, this
     /// function moves on, and returns `true`: the command is still to be read.
     pub(super) fn moves_on_after(&mut self, read: &RawLine) -> bool {
-        if self.later_sources.is_empty() || self.is_halted || self.lost || self.signals.caught().is_some() {
+        if self.later_sources.is_empty() || self.lost || self.signals.caught().is_some() {
             return false;
         }
 
@@ -152,6 +165,22 @@ impl<R: Read, W: Write> Script<R, W> {
         self.carry_over.end_source();
         self.begin_next_source();
         true
+    }
+
+    /// Returns the next line that would have been read, had the script not ended early. Standard input is left alone,
+    /// because its rest may be meant for the next program.
+    pub(super) fn next_unrun_line(&mut self) -> Option<String> {
+        while !self.is_quitting && !self.lost {
+            let is_named = matches!(self.origin, Some(Origin::Named(_)));
+            match if is_named { self.next(Waiting::Never) } else { RawLine::End } {
+                RawLine::Line(line) if !self.is_quit(&line) => return Some(line),
+                RawLine::Rejected(line, _) => return Some(line.as_str().to_owned()),
+                RawLine::Line(_) if !self.is_in_file => break,
+                RawLine::Line(_) | RawLine::End if self.has_later_sources() => self.begin_next_source(),
+                RawLine::Line(_) | RawLine::End => break,
+            }
+        }
+        None
     }
 
     /// Prints the text that `warning` returns for the name of the next source, if any.

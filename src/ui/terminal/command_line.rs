@@ -1,22 +1,21 @@
 //! Reads a command line. The line begins as plain typing, in which characters are only echoed, and continues in the
 //! line editor after an editing key, or when a person pauses.
 
-use std::mem;
 use std::time::Duration;
 
 use unicode_width::UnicodeWidthStr;
 
+use super::Terminal;
 use super::typed_line::{Echo, TypedLine};
 use super::typing::{ESCAPE, TAB, TypingEnd};
-use super::{Audience, Terminal};
 use crate::ui::Input;
 
 impl Terminal {
     /// Reads one line of a command. `begun` has the command's earlier lines, if any.
-    pub(super) fn read_command(&mut self, prompt: &str, begun: &str) -> Input<String> {
+    pub(super) fn read_command(&mut self, prompt: &str, state: &str, begun: &str) -> Input<String> {
         let mut line = TypedLine::new(Echo::Redacted(self.redact));
         line.begun.push_str(begun);
-        self.write_prompt(prompt);
+        self.write_prompt(prompt, state);
         self.detector.prompt_shown();
 
         loop {
@@ -37,7 +36,7 @@ impl Terminal {
                     if self.can_edit()
                         && self.keyboard.await_reply(STATUS_REPLY_AFTER_ESCAPE, Duration::ZERO) =>
                 {
-                    self.reader = Audience::Person;
+                    self.has_person = true;
                 }
                 TypingEnd::Control(key) => {
                     if !self.can_edit() {
@@ -57,10 +56,10 @@ impl Terminal {
 
     /// Writes a command prompt. A person also sees the session's state beside it, unless a whole line has been typed
     /// ahead.
-    fn write_prompt(&mut self, prompt: &str) {
+    fn write_prompt(&mut self, prompt: &str, state: &str) {
         self.notice_marked_paste();
         let columns = self.tty.screen().columns;
-        self.label.set(&mem::take(&mut self.state), prompt.width(), columns);
+        self.label.set(state, prompt.width(), columns);
         let has_label = self.has_screen() && !self.keyboard.has_complete_line();
         let label =
             if has_label { self.label.draw_before_prompt(prompt.width(), columns) } else { String::new() };
@@ -71,10 +70,10 @@ impl Terminal {
     /// confirms a person. A program does not reply, so if the guess was wrong, the program has only received this one
     /// escape sequence.
     fn query_terminal(&mut self) {
-        if self.reader == Audience::Unknown && self.can_edit() && self.detector.detects_person() {
+        if !self.has_person && self.can_edit() && self.detector.detects_person() {
             self.tty.write(STATUS_QUERY);
             if self.keyboard.await_reply(STATUS_REPLY, QUERY_TIMEOUT) {
-                self.reader = Audience::Person;
+                self.has_person = true;
             }
         }
     }
@@ -83,7 +82,7 @@ impl Terminal {
     /// `None` after a pause. Returns `None` if there is no editor or it fails, in which case plain typing continues.
     fn edit(&mut self, prompt: &str, line: &TypedLine, key: Option<u8>) -> Option<Input<String>> {
         let editor = self.editor.as_mut()?;
-        self.reader = Audience::Person;
+        self.has_person = true;
         self.tty.enable_brackets();
         let mut keys = self.keyboard.take();
         if let Some(key) = key {

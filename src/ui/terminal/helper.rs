@@ -362,6 +362,7 @@ mod tests {
             redact,
             is_answer: |_| false,
             recall: str::to_owned,
+            is_pasted_command: |_| false,
             is_kept: |_| false,
             complete: Rc::new(|_| Completion::Path),
             hint: |_| None,

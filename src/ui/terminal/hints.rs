@@ -5,8 +5,8 @@
 
 use std::env;
 
+use super::Terminal;
 use super::layout::lay_out;
-use super::{Audience, Terminal};
 use crate::ui::diagnostics::split_triggers_for_stderr;
 use crate::ui::sanitize::{PASSWORD_PROMPT, printed};
 
@@ -29,10 +29,10 @@ impl Terminal {
 
 /// Returns whether hints are enabled. They are for a person, and for any reader if `TERM` is neither empty nor `dumb`.
 /// `CLOUDHSM_HINTS=off` disables them in both cases.
-pub(super) fn are_enabled(reader: Audience) -> bool {
+pub(super) fn are_enabled(has_person: bool) -> bool {
     let has_terminal =
         env::var("TERM").is_ok_and(|term| !term.is_empty() && !term.eq_ignore_ascii_case("dumb"));
-    (has_terminal || reader == Audience::Person) && !are_hints_off()
+    (has_terminal || has_person) && !are_hints_off()
 }
 
 /// Returns whether the user has set `CLOUDHSM_HINTS=off`.

@@ -12,6 +12,7 @@ use zeroize::{Zeroize, Zeroizing};
 
 use super::detector::is_job_of_a_shell;
 use crate::ui::tty::{CHUNK, Tty, pop_and_zeroize};
+use crate::ui::type_ahead::PASTE_GAP;
 
 /// A decoded key press.
 #[derive(Clone, Copy)]
@@ -28,9 +29,6 @@ pub(super) enum Keystroke {
 
 /// Input that arrives within this time after Enter belongs to a paste, because nobody presses the next key so soon.
 const KEY_GAP: Duration = Duration::from_millis(15);
-
-/// The longest pause within a paste that the terminal has not marked.
-const PASTE_GAP: Duration = Duration::from_millis(100);
 
 /// The maximum length of a character in UTF-8.
 const MAX_CHARACTER_BYTES: usize = 4;
@@ -90,6 +88,13 @@ impl Keyboard {
     /// Returns whether anything has been typed or pasted ahead.
     pub(super) fn has_keys(&self) -> bool {
         !self.ahead.is_empty() || !self.held_paste.is_empty() || self.tty.has_input(Duration::ZERO)
+    }
+
+    /// Returns whether more than line endings has been typed ahead, or any input arrives within `timeout`.
+    pub(super) fn has_text(&self, timeout: Duration) -> bool {
+        self.ahead.iter().any(|byte| !byte.is_ascii_whitespace())
+            || !self.held_paste.is_empty()
+            || self.tty.has_input(timeout)
     }
 
     /// Waits for the terminal's reply to a query, and removes it from the typed input. Returns whether it arrived in

@@ -102,6 +102,7 @@ mod tests {
             redact: str::to_owned,
             is_answer: |_| false,
             recall: str::to_owned,
+            is_pasted_command: |_| false,
             is_kept: |line| line == "exit",
             complete: Rc::new(|_| ["server", "exit", "share"].map(str::to_owned).into_iter().collect()),
             hint: |_| None,

@@ -17,6 +17,7 @@
 //! *state*, such as who is logged in, appears beside the prompt, and the rest of a paste is dropped after a failure.
 
 mod command_line;
+mod console;
 mod detector;
 mod directives;
 mod editor;
@@ -34,30 +35,24 @@ mod typed_line;
 mod typing;
 
 pub(crate) use detector::is_job_of_a_shell;
-pub(crate) use directives::{DirectiveSupport, Safeguards};
 pub(crate) use hints::{are_hints_off, make_safe_for_expect};
 pub(crate) use history::history_file;
 pub(crate) use mode::TerminalMode;
 
-use std::io::{self, IsTerminal};
+use std::io;
 use std::path::Path;
-use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use self::detector::HumanDetector;
-use self::directives::{Directives, with_directive_completion};
 use self::editor::LineEditor;
 use self::keyboard::Keyboard;
-use self::paste::{PastedCommands, without_prompt};
+use self::paste::PastedCommands;
 use self::state_label::StateLabel;
-use self::typed_line::Echo;
-use super::fold::{fit_tables, rows, truncate};
-use super::sanitize::printed;
 use super::signal_listener::handle_pending_signals;
 use super::tty::Tty;
 use super::tty_modes::TtyPhase;
-use super::{Console, Input, IsAnswer, Language, NOT_TEXT, OnComment, Redact, Screen, pager};
+use super::type_ahead::TypeAhead;
+use super::{ConsoleOutput, Input, Language, NOT_TEXT, Redact};
 use client::interrupt::Interrupt;
 use protocol::Secret;
 
@@ -69,14 +64,17 @@ pub(crate) struct Terminal {
     /// `None` if the terminal cannot repaint a line.
     editor: Option<LineEditor>,
     mode: TerminalMode,
-    reader: Audience,
+    /// Set once the user has used the line editor, or has typed by hand. Until then, the user may be a program.
+    has_person: bool,
     detector: HumanDetector,
     /// The status line of a waiting command, as currently shown in the cursor's row.
     status: String,
-    /// The session's state, such as `admin(CO)`, until the next command prompt moves it into `label`.
-    state: String,
     label: StateLabel,
-    directives: Directives,
+    /// The text that follows the output of `help`, if the cluster accepts all directives.
+    directive_summary: Option<String>,
+    type_ahead: TypeAhead,
+    /// The value of [`InputStatus::rejected`](super::InputStatus).
+    rejected_line: Option<Secret>,
     pasted_commands: PastedCommands,
     /// Set once a hint has named the servers that the current command is waiting for.
     has_reported_wait: bool,
@@ -86,15 +84,6 @@ pub(crate) struct Terminal {
 
 /// Restores the modes of a [leaked](Terminal::leak) terminal when it is dropped.
 pub(crate) struct ModesGuard(Arc<Tty>);
-
-/// The reader of the output.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Audience {
-    /// Possibly a program, which any unexpected byte could break.
-    Unknown,
-    /// A person, who has used the line editor or has typed by hand.
-    Person,
-}
 
 impl Terminal {
     /// Takes over the terminal for a session. A program should do this first, because until then the kernel echoes
@@ -107,10 +96,22 @@ impl Terminal {
     ///
     /// Fails if standard input or output is not a terminal, if the process is out of descriptors or threads, or if
     /// `CLOUDHSM_TERMINAL` is invalid.
-    pub(crate) fn open(language: Language, interrupt: Interrupt, history: Option<&Path>) -> io::Result<Self> {
-        let terminal = Self::open_lazily(language, interrupt, history)?;
+    pub(crate) fn open(
+        language: Language,
+        interrupt: Interrupt,
+        history: Option<&Path>,
+        mode: Option<TerminalMode>,
+    ) -> io::Result<Self> {
+        let is_command = language.is_pasted_command;
+        let mut terminal = Self::open_lazily(language, interrupt, history, mode)?;
         if !terminal.tty.is_in_background() {
             terminal.tty.enter(TtyPhase::Starting);
+        }
+        terminal.pasted_commands.is_command = Some(is_command);
+        // Asking the terminal to mark pastes takes an escape sequence, and the reader may still be a program. But a
+        // program that types into a shell has to put up with this sequence already, because bash sends it too.
+        if terminal.can_edit() && is_job_of_a_shell() {
+            terminal.tty.enable_brackets();
         }
         Ok(terminal)
     }
@@ -120,26 +121,27 @@ impl Terminal {
         language: Language,
         interrupt: Interrupt,
         history: Option<&Path>,
+        mode: Option<TerminalMode>,
     ) -> io::Result<Self> {
-        let mode = TerminalMode::from_env()?;
+        let mode = mode.unwrap_or(TerminalMode::from_env()?);
         let tty = Arc::new(Tty::open()?);
-        let mut terminal = Self {
+        let terminal = Self {
             keyboard: Keyboard::new(Arc::clone(&tty)),
             tty,
             redact: language.redact,
             editor: LineEditor::new(language, history),
             mode,
-            reader: Audience::Unknown,
+            has_person: mode == TerminalMode::Full,
             detector: HumanDetector::new(),
             status: String::new(),
-            state: String::new(),
             label: StateLabel::new(),
             has_reported_wait: false,
-            directives: Directives::default(),
+            directive_summary: None,
+            type_ahead: TypeAhead::default(),
+            rejected_line: None,
             pasted_commands: PastedCommands::default(),
             ended: false,
         };
-        terminal.set_mode(mode);
         signals::watch(&terminal.tty, interrupt)?;
         Ok(terminal)
     }
@@ -161,7 +163,7 @@ impl Terminal {
     /// Runs `read` with the terminal modes for a prompt, and then switches to the modes for a running command. If
     /// Ctrl-C was pressed since the last prompt, the input that was typed ahead of it is discarded first.
     fn with_prompt_modes(&mut self, read: impl FnOnce(&mut Self) -> Input<String>) -> Input<String> {
-        if self.ended || self.directives.is_halted {
+        if self.ended {
             return Input::Ended;
         }
         self.show_status(String::new());
@@ -195,22 +197,10 @@ impl Terminal {
         match input {
             Input::Given(line) if line.contains(char::REPLACEMENT_CHARACTER) => {
                 self.print(NOT_TEXT);
+                self.rejected_line = Some(Secret::new(line));
                 Input::Interrupted
             }
             other => other,
-        }
-    }
-
-    /// Reads the answer to a prompt. If a `#!` directive is typed instead, runs the directive and repeats the prompt.
-    fn read_past_directives(&mut self, prompt: &str) -> Input<String> {
-        loop {
-            // Redact the answer, because the line may have been meant as a command with a password.
-            let input = self
-                .with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Redacted(terminal.redact)));
-            if !self.run_if_directive(&input) {
-                return input;
-            }
-            self.stop_paste();
         }
     }
 
@@ -221,7 +211,7 @@ impl Terminal {
 
     /// Returns whether a person is using a terminal that understands escape sequences.
     fn has_screen(&self) -> bool {
-        self.has_person() && self.can_edit()
+        self.has_person && self.can_edit()
     }
 
     /// Replaces the status line in the cursor's row. An empty status erases the line.
@@ -230,204 +220,6 @@ impl Terminal {
             self.tty.write(&format!("\r{ERASE_TO_END_OF_ROW}{status}"));
             self.status = status;
         }
-    }
-}
-
-impl Console for Terminal {
-    fn line(&mut self, prompt: &str) -> Input<String> {
-        self.continuation_line(prompt, "")
-    }
-
-    fn continuation_line(&mut self, prompt: &str, begun: &str) -> Input<String> {
-        prompt.clone_into(&mut self.pasted_commands.prompt);
-        self.keyboard.resume_paste();
-        let input = match self.with_prompt_modes(|terminal| terminal.read_command(prompt, begun)) {
-            // A line that was copied from a session may begin with the prompt. That copy is usually removed as it
-            // arrives, but not if it was already echoed, or was pasted before other text.
-            Input::Given(mut line) if self.has_screen() => {
-                let command_start = line.len().saturating_sub(without_prompt(&line, prompt).len());
-                line.drain(..command_start);
-                Input::Given(line)
-            }
-            other => other,
-        };
-        if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
-            if self.reader == Audience::Person {
-                editor.open_history();
-            }
-            editor.add_to_history(begun, line);
-        }
-        self.run_if_directive(&input);
-        input
-    }
-
-    fn answer(&mut self, prompt: &str) -> Input<String> {
-        self.stop_paste();
-        self.read_past_directives(prompt)
-    }
-
-    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        Some(self.read_choice(prompt, is_answer))
-    }
-
-    fn show_state(&mut self, state: String) {
-        self.state = state;
-    }
-
-    fn expect_pastes(&mut self, is_command: fn(&str) -> bool) {
-        self.pasted_commands.is_command = Some(is_command);
-        // Asking the terminal to mark pastes takes an escape sequence, and the reader may still be a program. But a
-        // program that types into a shell has to put up with this sequence already, because bash sends it too.
-        if self.can_edit() && is_job_of_a_shell() {
-            self.tty.enable_brackets();
-        }
-    }
-
-    fn drop_paste(&mut self) {
-        self.stop_paste();
-    }
-
-    fn on_comment(&mut self, listener: OnComment) {
-        self.directives.listener = Some(listener);
-    }
-
-    fn support_directives(&mut self, support: DirectiveSupport) {
-        if !support.accepts_all {
-            return;
-        }
-        if let Some(editor) = &mut self.editor {
-            editor.extend_completion(|commands| {
-                with_directive_completion(commands, Rc::clone(&support.complete))
-            });
-        }
-        self.directives.support = Some(support);
-    }
-
-    fn mention_directives(&mut self) {
-        if let Some(summary) = self.directives.support.as_ref().map(|support| support.summary.clone()) {
-            self.hint(&summary);
-        }
-    }
-
-    fn resume(&mut self, _: Redact, _: IsAnswer) {
-        self.directives.is_halted = false;
-    }
-
-    fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        self.hold_paste();
-        match self.with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Nothing)) {
-            Input::Given(secret) => Input::Given(Secret::new(secret)),
-            Input::Interrupted => Input::Interrupted,
-            Input::Ended => Input::Ended,
-        }
-    }
-
-    fn print(&mut self, text: &str) {
-        self.show_status(String::new());
-        let text = printed(text);
-        match self.reader {
-            Audience::Unknown => self.tty.write(&text),
-            Audience::Person => self.tty.write(&fit_tables(&text, self.tty.screen().columns)),
-        }
-    }
-
-    /// Shows a person the list in a pager if it is longer than the screen, unless the next command has already been
-    /// typed.
-    fn list(&mut self, text: &str) {
-        let Some(screen) = self.screen() else { return self.print(text) };
-        let fitted = fit_tables(&printed(text), screen.columns);
-        let is_long = rows(&fitted, screen.columns) >= screen.rows;
-        if !is_long
-            || !self.tty.is_held()
-            || self.keyboard.has_keys()
-            || !self.tty.delegate(|| pager::show(&fitted))
-        {
-            self.print(text);
-        }
-    }
-
-    fn screen(&self) -> Option<Screen> {
-        self.has_screen().then(|| self.tty.screen())
-    }
-
-    fn set_mode(&mut self, mode: TerminalMode) {
-        self.mode = mode;
-        self.reader = if mode == TerminalMode::Full { Audience::Person } else { Audience::Unknown };
-    }
-
-    fn advise(&mut self, message: &str) {
-        if self.has_person() {
-            self.show_status(String::new());
-            self.tty.write(&self.for_person(message));
-        }
-    }
-
-    fn hint(&mut self, message: &str) {
-        if !hints::are_enabled(self.reader) {
-            return;
-        }
-        match self.reader {
-            Audience::Unknown => hints::lines(message).for_each(|line| super::report(&line)),
-            Audience::Person => self.advise(message),
-        }
-    }
-
-    fn warn(&mut self, message: &str) {
-        self.show_status(String::new());
-        match self.reader {
-            Audience::Unknown => {
-                message.lines().for_each(|line| super::report(&make_safe_for_expect(line)));
-            }
-            Audience::Person if io::stderr().is_terminal() => {
-                super::report(self.for_person(message).trim_end());
-            }
-            Audience::Person => super::report(message),
-        }
-    }
-
-    fn has_diagnostics(&self) -> bool {
-        true
-    }
-
-    fn may_name_password(&self) -> bool {
-        self.has_person() || !io::stderr().is_terminal()
-    }
-
-    fn has_person(&self) -> bool {
-        self.reader == Audience::Person
-    }
-
-    /// Shows which servers a slow command is waiting for.
-    ///
-    /// With line editing, a person sees a status line, and can press Enter to have it printed as a lasting line.
-    /// Otherwise there is a single hint, and Enter is not consumed, because a program may have typed it ahead.
-    fn still_waiting(&mut self, waited: Duration, pending: &mut dyn FnMut() -> Vec<String>) {
-        let is_due = if self.has_screen() { waited >= STATUS_DELAY } else { waited >= WAIT_HINT_DELAY };
-        if !is_due || self.has_reported_wait {
-            return;
-        }
-        let names = pending();
-        if names.is_empty() {
-            return;
-        }
-        if !self.has_screen() {
-            self.has_reported_wait = true;
-            return self.hint(&format!("Waiting for {}; press Ctrl-C to interrupt", names.join(", ")));
-        }
-        let text = format!("Waiting {} s for {}", waited.as_secs(), names.join(", "));
-        if self.tty.is_held() && self.keyboard.take_enter() {
-            self.print(&format!("{text}; press Ctrl-C to interrupt\n"));
-        } else {
-            self.show_status(truncate(&text, self.tty.screen().columns.saturating_sub(1)));
-        }
-    }
-
-    fn reads_standard_input(&self) -> bool {
-        true
-    }
-
-    fn is_lost(&self) -> bool {
-        self.tty.is_lost()
     }
 }
 
@@ -445,9 +237,3 @@ impl Drop for ModesGuard {
 
 const ERASE_TO_END_OF_ROW: &str = "\x1b[K";
 const ERASE_TO_END_OF_SCREEN: &str = "\x1b[J";
-
-/// The time after which a person sees which servers a command is waiting for.
-const STATUS_DELAY: Duration = Duration::from_secs(1);
-
-/// The time after which a hint names those servers, if there is no status line.
-const WAIT_HINT_DELAY: Duration = Duration::from_secs(2);

@@ -6,7 +6,7 @@ use clap::ValueEnum;
 
 /// Selects when line editing, completion, paging and early validation are enabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum TerminalMode {
+pub(crate) enum TerminalMode {
     /// From the first editing key, and under a shell also from a paste or a line typed by hand; safe for expect scripts
     #[default]
     Auto,
@@ -24,7 +24,7 @@ impl TerminalMode {
     /// # Errors
     ///
     /// Fails if the value is not the name of a mode.
-    pub fn from_env() -> io::Result<Self> {
+    pub(crate) fn from_env() -> io::Result<Self> {
         let Some(value) = env::var_os(Self::VARIABLE).filter(|value| !value.is_empty()) else {
             return Ok(Self::default());
         };

@@ -10,11 +10,11 @@ use rustyline::{
     Cmd, ConditionalEventHandler, Event, EventContext, EventHandler, KeyEvent, Movement, RepeatCount,
 };
 
-use super::{Audience, Terminal};
+use super::Terminal;
 use crate::ui::line_rules::is_spaced_comment;
 use crate::ui::signal_listener::handle_pending_signals;
 use crate::ui::tty_modes::TtyPhase;
-use crate::ui::{Console, Input};
+use crate::ui::{ConsoleOutput, Input, Reply};
 
 /// The text that distinguishes a confirmation prompt from other prompts.
 const CONFIRMATION: &str = "(y/n)";
@@ -43,7 +43,7 @@ impl Terminal {
     /// paste. Only a real terminal sends those.
     pub(super) fn notice_marked_paste(&mut self) {
         if self.can_edit() && self.tty.has_marked_a_paste() {
-            self.reader = Audience::Person;
+            self.has_person = true;
             self.label.reveal();
         }
     }
@@ -82,7 +82,7 @@ impl Terminal {
     ///
     /// A confirmation takes its answer from a paste if the paste's next line is an answer. Otherwise
     /// [`hold_paste`](Self::hold_paste) holds or drops the rest of the paste. Any other prompt always drops it.
-    pub(super) fn read_choice(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Input<String> {
+    pub(super) fn read_choice(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Reply {
         let begins_with_answer = |rest: &str| {
             rest.split(LINE_ENDS).next().is_some_and(|line| is_answer(without_prompt(line, prompt)))
         };
@@ -91,8 +91,8 @@ impl Terminal {
         } else if !self.rest_of_paste().is_some_and(begins_with_answer) {
             self.hold_paste();
         }
-        let input = self.read_past_directives(prompt);
-        let Input::Given(line) = &input else { return input };
+        let reply = self.read_echoed_answer(prompt);
+        let Reply::Input(Input::Given(line)) = &reply else { return reply };
         let must_stop_paste = if is_answer(line) {
             // A declined command has not failed, but the held lines were pasted on the assumption that it runs.
             let is_declined = line.trim_start().starts_with(['n', 'N']);
@@ -105,7 +105,7 @@ impl Terminal {
         if must_stop_paste {
             self.stop_paste();
         }
-        input
+        reply
     }
 
     /// Returns whether a paste has another line that is not blank. A paste that has none left is discarded.

@@ -22,10 +22,11 @@ use files::{Protection, StdoutRule};
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use crate::programs::error::ProgramError;
+use crate::runner::CheckMode;
 use crate::transcript::check::case::Case;
 use crate::transcript::check::first_play::FirstPlay;
 use crate::transcript::check::search::Found;
-use crate::transcript::check::verdict::{Mode, Verdict};
+use crate::transcript::check::verdict::Verdict;
 use crate::transcript::check::{case, junit, left_out, search, setups, verdict};
 use crate::transcript::text_file::TextFile;
 use crate::transcript::{Finding, FindingKind, Playback};
@@ -51,14 +52,13 @@ pub(super) struct CheckArguments {
     #[arg(long)]
     update: bool,
 
-    /// With --update, also accept commands that newly fail, even for lack of an answer
+    /// With --update, also save commands that fail, even for lack of an answer, and successes in place of saved failures
     #[arg(long, requires = "update")]
     accept_failures: bool,
 
-    /// Fail a file that gets a warning, and do not update it. On a cluster that keeps its changes, no further command
-    /// runs, and --update deletes nothing below a difference, or after an earlier file's new failure
-    #[arg(long)]
-    strict: bool,
+    /// Has no effect, because every warning fails its file
+    #[arg(long = "strict", hide = true)]
+    _strict: bool,
 
     /// Fail a page or a recording that is skipped in a directory, because it lacks `#! cluster` or the extension
     /// .transcript, or cannot be read
@@ -102,11 +102,11 @@ Replay transcripts and show the lines that differ
 
 A transcript is a saved session of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli, or a Markdown page that shows one. \
 check types the text after each prompt, and compares the rest with the output. Each file gets a new test cluster. On a \
-lasting cluster, check stops at the first difference. It also refuses a deletion there if an earlier command was left \
-out, or if the page has switched clusters. Without --strict, some omissions above a deletion only get a warning.
+lasting cluster, check stops at the first difference. An update deletes nothing there below a difference, a failure, or a \
+command that was left out. A warning fails its file.
 
 Examples:
-  cloudhsm_mgmt_util check --strict runbooks
+  cloudhsm_mgmt_util check runbooks
   cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
   cloudhsm_mgmt_util check --prompt leaver.transcript
 
@@ -121,7 +121,7 @@ Exit codes:
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
   2  usage or configuration error, or an invalid transcript or setup
 With --fail-skipped, a skipped page or recording gives 1.
-With --strict, a warning gives 2 if it is known before the file runs, and otherwise 1.";
+A warning gives 2 if it is known before the file runs, and otherwise 1.";
 
 /// The result of one file, before anything is printed or written.
 struct Checked {
@@ -179,7 +179,7 @@ impl CheckArguments {
             junit::supersede(path, &cases);
         }
 
-        let hsms = match arguments.hsms.load() {
+        let hsms = match arguments.hsms.load(arguments.mode()) {
             Ok(hsms) => Arc::new(hsms),
             Err(error) => {
                 for case in &mut cases {
@@ -222,8 +222,8 @@ impl CheckArguments {
         let pace = if fail_fast && self.update { Pace::AfterReport } else { Pace::AtOnce };
         let workers_stop = Arc::clone(&stop);
         let work = move |index, worker: &Worker| {
-            let (file, later) = found.get(index..)?.split_first()?;
-            Some(self.check_file(&hsms, file, later, tests, worker, &workers_stop))
+            let is_last = index + 1 == count;
+            Some(self.check_file(&hsms, found.get(index)?, is_last, tests, worker, &workers_stop))
         };
         let mut said = SaidOnce::default();
         batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
@@ -284,7 +284,7 @@ impl CheckArguments {
     }
 
     /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
-    /// order of the files. `later` has the files that follow this file, and `tests` is the number of all files to play.
+    /// order of the files. `tests` is the number of all files to play.
     ///
     /// If no further file may start after this file, `stop` is set to the reason. If `stop` is already set, the file is
     /// not played.
@@ -292,7 +292,7 @@ impl CheckArguments {
         &self,
         hsms: &Hsms,
         found: &Found,
-        later: &[Found],
+        is_last: bool,
         tests: usize,
         worker: &Worker,
         stop: &OnceLock<FindingKind>,
@@ -322,14 +322,11 @@ impl CheckArguments {
                 Ok((protection.apply(|| self.play(hsms, &file, worker))?, file))
             });
             match played {
-                Ok((mut played, file)) => {
-                    played.findings.extend(self.deletion_in_later_file(hsms, &played, later));
-                    self.judge(hsms, file, played, &mut checked);
-                }
+                Ok((played, file)) => self.judge(hsms, file, played, &mut checked),
                 Err(errors) => checked.case.end_command(Verdict::Invalid, errors),
             }
             checked.reports = reports;
-            checked.shares_lasting_update = self.update && hsms.is_lasting() && tests > 1;
+            checked.shares_lasting_update = self.update && hsms.kind().is_lasting() && tests > 1;
             checked.case.time = start.elapsed();
         }
 
@@ -342,36 +339,16 @@ impl CheckArguments {
         if checked.case.has_stopped() || (could_not_run && hsms.has_safety_stops()) {
             stop.get_or_init(|| FindingKind::AfterStop(checked.case.name.clone()));
         }
-        if stop.get().is_some() || later.is_empty() {
+        if stop.get().is_some() || is_last {
             checked.case.findings.extend(hsms.take_standing_faults());
         }
         checked
     }
 
-    /// Under `--update`, reports a step that did not run, if a later file may delete a key or a user. The step may be
-    /// the export of that key. With `--strict`, a command that has failed counts too.
-    ///
-    /// The finding ends the run. It also prevents the update, because a second run would find the failure recorded,
-    /// take it for expected, and go on to the deletion.
-    fn deletion_in_later_file(&self, hsms: &Hsms, played: &Playback, later: &[Found]) -> Option<Finding> {
-        let has_stopped = played.findings.iter().any(|finding| finding.kind == FindingKind::Stopped);
-        if self.mode() != Mode::Update || has_stopped {
-            return None;
-        }
-        let unsafe_step = played.unsafe_step?;
-        let line = if self.strict { unsafe_step } else { played.unplayed.first()?.number };
-
-        let found = later.iter().find(|found| found.may_delete(&self.values, hsms.kind()))?;
-        Some(FindingKind::DeletionInLaterFile(shown_path(&found.path)).at(line))
-    }
-
     /// Works out the verdict on a file that was played, and stores it in `checked` with the diff and any update.
     fn judge(&self, hsms: &Hsms, file: TextFile, played: Playback, checked: &mut Checked) {
         let mut findings = verdict::findings(&played, file.saved.kind(), self.mode());
-        if self.strict {
-            verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
-        }
-        findings.extend(self.warnings(hsms, &file));
+        verdict::escalate(&mut findings, FindingKind::WarnedAtRun);
         checked.size_note = self.hsms.size_note(hsms, &file);
         if let Some(page) = file.page() {
             checked.coverage = left_out::describe(&file.name, page, &played, self.verbose);
@@ -379,7 +356,7 @@ impl CheckArguments {
         if played.differs() {
             findings.extend(file.obstacle_to_update(&played.text));
             checked.case.is_updatable = !self.update
-                && matches!(verdict::judge(findings.clone(), Mode::Update), (Verdict::Updated, _));
+                && matches!(verdict::judge(findings.clone(), CheckMode::Update), (Verdict::Updated, _));
         }
         let (verdict, findings) = verdict::judge(findings, self.mode());
         if file.is_regular() {
@@ -391,7 +368,8 @@ impl CheckArguments {
         }
         checked.case.diff = played.diff(&file.name);
         checked.case.end_command(verdict, findings);
-        checked.ran_update_on_lasting_cluster = self.update && hsms.is_lasting() && played.commands > 0;
+        checked.ran_update_on_lasting_cluster =
+            self.update && hsms.kind().is_lasting() && played.commands > 0;
         if verdict == Verdict::Updated {
             if played.has_new_failure {
                 checked.case.findings.push(FindingKind::ExpectsFailures(played.failures.len()).into());
@@ -400,11 +378,11 @@ impl CheckArguments {
         }
     }
 
-    fn mode(&self) -> Mode {
+    fn mode(&self) -> CheckMode {
         match (self.update, self.accept_failures) {
-            (false, _) => Mode::Check,
-            (true, false) => Mode::Update,
-            (true, true) => Mode::AcceptFailures,
+            (false, _) => CheckMode::Check,
+            (true, false) => CheckMode::Update,
+            (true, true) => CheckMode::AcceptFailures,
         }
     }
 }
@@ -432,11 +410,7 @@ impl Checked {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
         if self.shares_lasting_update && self.case.invites_another_update() {
-            // An update of this file alone would not see the later deletion, and so would save the failure as expected.
-            let guards_deletion =
-                self.case.findings.iter().any(|it| matches!(it.kind, FindingKind::DeletionInLaterFile(_)));
-            let advice = if guards_deletion { FindingKind::UpdateFromHere } else { FindingKind::UpdateAlone };
-            self.case.findings.push(advice.into());
+            self.case.findings.push(FindingKind::UpdateAlone.into());
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());

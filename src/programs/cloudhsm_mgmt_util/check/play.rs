@@ -7,11 +7,9 @@ use crate::programs::cloudhsm_mgmt_util::batch::Worker;
 use crate::programs::cloudhsm_mgmt_util::hsms::Hsms;
 use crate::programs::cloudhsm_mgmt_util::record::{Recording, reject_passwords};
 use crate::runner::Runner;
-use crate::transcript::check::verdict::{self, Mode};
+use crate::transcript::check::verdict;
 use crate::transcript::text_file::TextFile;
-use crate::transcript::{
-    Finding, FindingKind, Kind, OnWarning, Playback, PlayedAs, Prepared, StopRule, refuse_conflicts,
-};
+use crate::transcript::{Finding, FindingKind, Kind, Playback, PlayedAs, Prepared, refuse_conflicts};
 use crate::ui;
 
 impl CheckArguments {
@@ -51,7 +49,7 @@ impl CheckArguments {
                 let setup = self.hsms.setup.as_deref();
                 let recording =
                     Recording { script: file, setup, directives: &[], destination: file.directory() };
-                recording.run(hsms, worker, self.stop_rule())
+                recording.run(hsms, worker)
             }
             (None, Kind::Script) => Err(FindingKind::Script.into()),
             (None, Kind::Other) if self.update => {
@@ -69,7 +67,7 @@ impl CheckArguments {
             let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
             let has_run_partly =
                 matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
-            let note = (has_run_partly && self.update && hsms.is_lasting())
+            let note = (has_run_partly && self.update && hsms.kind().is_lasting())
                 .then(|| FindingKind::RanOnLastingCluster.into());
             [error].into_iter().chain(stop).chain(note).collect()
         })
@@ -108,9 +106,7 @@ impl CheckArguments {
         played_as: PlayedAs,
         worker: &Worker,
     ) -> Result<Playback, Finding> {
-        let on_warning =
-            if self.strict && hsms.has_safety_stops() { OnWarning::Stop } else { OnWarning::Continue };
-        let play = |runner: &Runner| prepared.replay(runner, played_as, self.stop_rule(), on_warning, None);
+        let play = |runner: &Runner| prepared.replay(runner, played_as, None);
         if self.update {
             hsms.run_to_save(file, worker, play)
         } else {
@@ -118,31 +114,17 @@ impl CheckArguments {
         }
     }
 
-    fn stop_rule(&self) -> StopRule {
-        match self.mode() {
-            Mode::Check => StopRule::AtDifference,
-            Mode::Update => StopRule::AtNewFailure,
-            Mode::AcceptFailures => StopRule::AtDoubtfulDeletion,
-        }
-    }
-
-    /// Returns the warnings about a page that are known before it runs.
-    pub(super) fn warnings(&self, hsms: &Hsms, file: &TextFile) -> Vec<Finding> {
-        let Some(runbook) = &file.runbook else { return Vec::new() };
-        let deletions =
-            if hsms.is_lasting() { runbook.deletions(&self.values, hsms.kind()) } else { Vec::new() };
-        runbook.warnings(&deletions)
-    }
-
-    /// Under `--strict`, fails if the file has a warning that is known before it runs.
+    /// Fails if the file has a warning that is known before it runs.
     fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
-        if !self.strict {
-            return Ok(());
-        }
         let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
         let mut warnings: Vec<Finding> =
             spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
-        warnings.extend(self.warnings(hsms, file));
+        if let Some(runbook) = &file.runbook {
+            let cluster = hsms.kind();
+            let deletions =
+                if cluster.is_lasting() { runbook.deletions(&self.values, cluster) } else { Vec::new() };
+            warnings.extend(runbook.warnings(&deletions));
+        }
         if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
     }
 }

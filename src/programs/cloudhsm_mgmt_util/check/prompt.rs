@@ -16,7 +16,7 @@ use crate::runner::{TerminalArguments, ToolSession};
 use crate::transcript::check::case::Case;
 use crate::transcript::check::verdict::Verdict;
 use crate::transcript::text_file::{TextFile, is_regular};
-use crate::transcript::{Finding, OnWarning, Pause, Runbook, Severity, StopRule};
+use crate::transcript::{Finding, Pause, Runbook, Severity};
 use crate::ui;
 use crate::ui::sanitize::shell_argument;
 
@@ -130,7 +130,7 @@ impl PromptRequest {
                 });
             };
             let pause = Some(Pause { line, take_over: &take_over });
-            prepared.replay(runner, case.first_play.played_as, StopRule::Never, OnWarning::Continue, pause)
+            prepared.replay(runner, case.first_play.played_as, pause)
         });
         match (outcome.take(), played) {
             (Some(outcome), _) => outcome,

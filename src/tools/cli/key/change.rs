@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::create::check_label;
 use super::{Condition, KeyFilter, attributes, reference};
+use crate::tools::Bearing;
 use crate::tools::cli::approval::ApprovalOption;
 use crate::tools::cli::login::Role;
 use crate::tools::cli::response::{CliError, CliResult, success};
@@ -112,9 +113,12 @@ impl Share {
             (Refusal::NoSuchUser, &no_such_user),
             (Refusal::KeyQuorumNeedsUser, &needed),
         ];
-        session.run_with_messages(&messages, async |cluster| {
-            cluster.share(&key, &self.username, sharing).await
-        })?;
+        let shared = session.wait(async |cluster| cluster.share(&key, &self.username, sharing).await);
+        if sharing == Sharing::Unshare && matches!(shared, Err(client::Error::Refused(Refusal::InvalidInput)))
+        {
+            session.result.bearing = Bearing::Nothing;
+        }
+        shared.map_err(|error| session.describe(error, &messages))?;
         success(Message { message })
     }
 }

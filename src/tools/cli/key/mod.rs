@@ -22,6 +22,7 @@ pub(super) use wrap::read_bytes;
 
 use super::response::{CliError, CliResult};
 use super::session::Session;
+use crate::tools::Step;
 use client::Key;
 
 /// `key`
@@ -59,6 +60,14 @@ pub enum Command {
 }
 
 impl Command {
+    pub(super) fn step(&self) -> Step {
+        match self {
+            Self::Delete(_) => Step::Delete,
+            Self::List(_) | Self::GenerateFile(_) | Self::Wrap(_) => Step::Read,
+            _ => Step::Change,
+        }
+    }
+
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         // `replicate` selects its two clusters itself, and connects to each.
         if let Self::Replicate(replicate) = self {

@@ -18,6 +18,7 @@ use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::tools::advice::{format_needing_keys, similar_user};
 use crate::tools::outcome::Effect;
+use crate::tools::{Bearing, Step};
 use crate::ui::sanitize::shown;
 use client::Error;
 use protocol::user::{
@@ -145,6 +146,14 @@ pub(super) struct ChangePasswordCommand {
 }
 
 impl Command {
+    pub(super) fn step(&self) -> Step {
+        match self {
+            Self::Delete(_) => Step::Delete,
+            Self::List => Step::Read,
+            _ => Step::Change,
+        }
+    }
+
     /// Returns whether the command works without a login.
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::List)
@@ -180,6 +189,7 @@ impl Create {
         let found = self.user.look_up(session)?;
         let hsms_with_user = hsms_where(&found, Option::is_some);
         if hsms_with_user == session.cluster().members() {
+            session.result.bearing = Bearing::Nothing;
             return Err(Refusal::UserExists.into());
         }
         for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {

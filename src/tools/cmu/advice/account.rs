@@ -117,7 +117,7 @@ fn for_missing_reference(session: &mut Session<'_>, failed: &FailedCommand<'_>, 
 fn activation_advice(session: &Session<'_>, servers: &[usize], name: &str) -> String {
     // The PRECO's initial password is the word "password". An expect script that drives the terminal may take that word
     // for a password prompt. Where that can happen, the advice has `-hpswd` instead.
-    let (note, password) = match session.console.may_name_password() {
+    let (note, password) = match session.console.audience().may_name_password() {
         true => ("", "password"),
         false => (" (see help loginHSM)", PROMPTED),
     };

@@ -254,7 +254,7 @@ impl Comparison<'_> {
         for (owner, handles) in &surplus.keys {
             let name = owner.word();
             let keys = self.labels.compact(&Items::Keys(handles.iter().copied().collect()));
-            let how = if session.console.screen().is_some() {
+            let how = if session.console.audience().screen.is_some() {
                 // A person is reading, and might paste the command lines of `key_mgmt_util` into this console, where
                 // they do not work. So the advice only names the command.
                 "uses deleteKey in key_mgmt_util, on that cluster.".to_owned()

@@ -15,7 +15,7 @@ pub(in crate::tools::cmu) fn hint_at_missing_login(session: &mut Session<'_>) {
     let Some(access) = session.running.as_mut().and_then(|running| running.unchecked_access.take()) else {
         return;
     };
-    if matches!(access, Access::Public | Access::Anyone) || session.console.screen().is_none() {
+    if matches!(access, Access::Public | Access::Anyone) || session.console.audience().screen.is_none() {
         return;
     }
 

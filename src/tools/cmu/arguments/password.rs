@@ -6,13 +6,18 @@
 
 use std::env;
 
-use super::descriptors::descriptor_path;
+use zeroize::Zeroizing;
+
 use super::rules::check_password;
 use crate::tools::cmu::advice::forgotten_login::hint_at_missing_login;
-use crate::tools::cmu::{Session, Stop, SyntaxCheck};
-use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs, UsageError};
-use crate::ui::{Console, DASHES, Input, ask_password, is_like_prompted, with_secret_for_password};
-use files::{AccessError, is_standard_input, read_line};
+use crate::tools::cmu::{COMMANDS, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs, UsageError, split};
+use crate::tools::passwords::{PasswordOrigin, check_new_password, shown_variable};
+use crate::ui::{
+    Console, ConsoleOutput, DASHES, Input, StandardInput, ask_password, is_like_prompted,
+    with_secret_for_password,
+};
+use files::{AccessError, is_standard_input, read_descriptor_line, read_line};
 use protocol::Secret;
 
 pub(in crate::tools::cmu) const PASSWORD: Argument =
@@ -24,6 +29,8 @@ const FD: Argument = Argument::flag("-fd", "N", Kind::Number, "number of the ope
 
 const MISSPELT_FLAG: &str =
     "the third argument looks like a misspelt flag; if it is none, enter it at the prompt";
+
+const SOURCES: &str = "write -env NAME for the value of a variable";
 
 const STANDARD_INPUT_FD: u32 = 0;
 
@@ -37,8 +44,7 @@ pub(in crate::tools::cmu) enum Password {
     Env(String),
     /// Read from the first line of this file.
     File(String),
-    /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords. If the
-    /// descriptor is a regular file, each session starts at its first line.
+    /// Read from the next line of this file descriptor, so that one descriptor can supply several passwords.
     Fd(u32),
 }
 
@@ -63,7 +69,11 @@ impl PasswordError {
     /// Returns the error for reading a password from standard input, while that carries commands. `-hpswd` reads the
     /// line below its own command, so it is no remedy for a command from `-c` or a file beside `-f -`.
     fn of_standard_input(console: &dyn Console) -> Self {
-        if console.is_in_named_source() { Self::StandardInputOfOtherSource } else { Self::StandardInput }
+        if console.status().standard_input == StandardInput::OtherSource {
+            Self::StandardInputOfOtherSource
+        } else {
+            Self::StandardInput
+        }
     }
 }
 
@@ -104,21 +114,18 @@ impl Password {
         prompt: &str,
         repeat_prompt: &str,
     ) -> Result<Secret, Stop> {
-        let secret = match self {
+        let (secret, origin) = match self {
             Self::Prompted => {
                 let secret = prompt_for(session, prompt)?;
                 if prompt_for(session, repeat_prompt)?.expose() != secret.expose() {
                     return Err(Stop::unequal_passwords());
                 }
-                secret
+                (secret, PasswordOrigin::of_prompt(session.console))
             }
-            Self::Fd(number) => {
-                let secret = self.read(session)?;
-                session.descriptors.progress(number).has_given_new_password = true;
-                secret
-            }
-            other => other.read(session)?,
+            Self::Typed(secret) => (secret, PasswordOrigin::Command),
+            other => (other.read(session)?, PasswordOrigin::Elsewhere),
         };
+        check_new_password(secret.expose(), origin, SOURCES).map_err(Stop::failed)?;
         files::warn_of_line_break(secret.expose());
         Ok(secret)
     }
@@ -136,12 +143,12 @@ impl Password {
     /// answers to the two prompts. Passwords from other sources are not read.
     pub(in crate::tools::cmu) fn check_new(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         match self {
-            Self::Typed(secret) => check_written_password(check, secret),
+            Self::Typed(secret) => check_written_password(check, secret, PasswordOrigin::Command),
             Self::Prompted => match (scripted_password(check)?, scripted_password(check)?) {
                 (Some(secret), Some(repeated)) if secret.expose() != repeated.expose() => {
                     Err(Stop::unequal_passwords())
                 }
-                (Some(secret), _) => check_written_password(check, &secret),
+                (Some(secret), _) => check_written_password(check, &secret, PasswordOrigin::ScriptLine),
                 (None, _) => Ok(()),
             },
             Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
@@ -155,28 +162,28 @@ impl Password {
             Self::Prompted => Err(PasswordError::Ended.into()),
             Self::Env(name) => match env::var(&name) {
                 Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
-                Ok(_) | Err(_) => Err(PasswordError::Env(name).into()),
+                Ok(_) | Err(_) => Err(PasswordError::Env(shown_variable(&name)).into()),
             },
             // The console buffers standard input, so reading a password there would take an unpredictable line of the
             // script.
-            Self::File(path) if session.console.reads_standard_input() && is_standard_input(&path) => {
+            Self::File(path)
+                if session.console.status().standard_input != StandardInput::Free
+                    && is_standard_input(&path) =>
+            {
                 Err(PasswordError::of_standard_input(session.console).into())
             }
             Self::File(path) => {
-                let (first_line, _) = read_password_line(session, path, 0)?;
-                Ok(first_line)
+                let file = path.clone();
+                Ok(read_password_line(session, path, move || read_line(&file))?)
             }
-            Self::Fd(STANDARD_INPUT_FD) if session.console.reads_standard_input() => {
+            Self::Fd(STANDARD_INPUT_FD) if session.console.status().standard_input != StandardInput::Free => {
                 Err(PasswordError::of_standard_input(session.console).into())
             }
             Self::Fd(number) => {
-                session.descriptors.was_read_by_command = true;
-                let start = session.descriptors.progress(number).offset;
-                let (line, next) = read_password_line(session, descriptor_path(number), start)?;
-                let progress = session.descriptors.progress(number);
-                progress.offset = next;
-                progress.lines_read += 1;
-                Ok(line)
+                session.has_read_descriptor = true;
+                Ok(read_password_line(session, format!("/dev/fd/{number}"), move || {
+                    read_descriptor_line(number)
+                })?)
             }
         }
     }
@@ -187,21 +194,26 @@ impl Session<'_> {
     /// `-fd`, the next command would get this command's password. So this function consumes that password's line.
     ///
     /// Nothing is consumed for a person, who corrects the command and then still needs the line.
-    pub(crate) fn skip_unread_password(&mut self, arguments: &str) {
-        if self.console.has_person() {
+    pub(crate) fn skip_unread_password(&mut self, line: &str) {
+        if self.console.audience().is_person() {
             return;
         }
-        // The arguments may be invalid, so the flag is sought among all of their words.
-        let is_flag = |word: &str| FD.flag == Some(&word.replace(DASHES, "-"));
-        let value = arguments.split_whitespace().skip_while(|word| !is_flag(word)).nth(1);
-        let Some(number) = value.and_then(|value| value.parse().ok()) else { return };
-
+        let Some(number) = descriptor_in(line) else { return };
         if Password::Fd(number).read(self).is_ok() {
             self.console.warn(&format!(
                 "One line of -fd {number} was skipped, because it was meant for this command."
             ));
         }
     }
+}
+
+/// Returns the descriptor from which a line is meant to take a password. The line may be invalid, and its command
+/// misspelt.
+pub(crate) fn descriptor_in(line: &str) -> Option<u32> {
+    let (word, arguments) = split(line).filter(|(word, _)| !word.starts_with('#'))?;
+    let is_flag = |word: &str| FD.flag == Some(&word.replace(DASHES, "-"));
+    let number = arguments.split_whitespace().skip_while(|word| !is_flag(word)).nth(1)?.parse().ok()?;
+    COMMANDS.get(word).is_none_or(|command| command.secret().is_some()).then_some(number)
 }
 
 /// Returns whether a word in the place of the password was probably meant as one of the flags of [`PASSWORD`].
@@ -216,16 +228,14 @@ fn is_misspelt_flag(word: &str) -> bool {
     is_like_prompted(first_part) || (has_space && PASSWORD.instead.iter().any(begins_with_flag))
 }
 
-/// Reads the line of a file that begins at the offset `start`, and returns it with the offset of the next line. This
-/// runs on a separate thread, because reading a pipe can block and must remain interruptible.
+/// Calls `read` on a separate thread, because reading a pipe can block and must remain interruptible.
 fn read_password_line(
     session: &mut Session<'_>,
     path: String,
-    start: u64,
-) -> Result<(Secret, u64), PasswordError> {
-    let owned_path = path.clone();
-    match session.on_a_thread(&path, move || read_line(&owned_path, start)) {
-        Some(Ok((line, next))) => Ok((Secret::new(line.to_string()), next)),
+    read: impl FnOnce() -> Result<Zeroizing<String>, AccessError> + Send + 'static,
+) -> Result<Secret, PasswordError> {
+    match session.on_a_thread(&path, read) {
+        Some(Ok(line)) => Ok(Secret::new(line.to_string())),
         Some(Err(reason)) => Err(PasswordError::File { path, reason }),
         None => Err(PasswordError::Interrupted),
     }
@@ -242,7 +252,12 @@ fn prompt_for(session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
 }
 
 /// Checks a new password, and gives the notes that a real run would give, such as that about quotation marks.
-fn check_written_password(check: &mut SyntaxCheck, password: &Secret) -> Result<(), Stop> {
+fn check_written_password(
+    check: &mut SyntaxCheck,
+    password: &Secret,
+    origin: PasswordOrigin,
+) -> Result<(), Stop> {
+    check_new_password(password.expose(), origin, SOURCES).map_err(Stop::failed)?;
     for note in files::password_notes(password.expose()) {
         check.script.report_failure(&format!("note: {}", with_secret_for_password(note)));
     }

@@ -50,5 +50,5 @@ pub(in crate::tools::cmu) fn check_password(console: &dyn Console, password: &Se
 /// Fails with the HSMs' own refusal and the text of the broken rule, unless the input may come from a program that
 /// expects the prompts of AWS's CMU.
 fn reject(console: &dyn Console, refusal: Refusal, rule: impl FnOnce() -> String) -> Result<(), Stop> {
-    if console.is_aws_compatible() { Ok(()) } else { Err(Stop::refused(refusal, rule())) }
+    if console.expects_every_prompt() { Ok(()) } else { Err(Stop::refused(refusal, rule())) }
 }

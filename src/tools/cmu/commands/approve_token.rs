@@ -33,7 +33,7 @@ struct ApproveToken {
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_selection()?;
+        session.check_restrictions()?;
         let file_error = |error| Stop::failed(format!("{}: {error}", self.file));
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.scope();

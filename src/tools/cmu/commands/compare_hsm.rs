@@ -103,7 +103,7 @@ impl Action for CompareHsm {
         let users_and_keys_result = print_conclusion(session, &inventories, &differences, &settings);
 
         // Only a person at a terminal has seen the keys' labels among the differences. Otherwise a hint lists them.
-        let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.has_person()));
+        let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.audience().is_person()));
 
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
@@ -156,7 +156,7 @@ impl CompareHsm {
         if self.is_full {
             return None;
         }
-        let screen = session.console.screen()?;
+        let screen = session.console.audience().screen?;
         // With a source, the differences and the plan get half of the screen each.
         let rows = if self.source.is_some() {
             screen.rows / 2
@@ -208,7 +208,7 @@ fn print_differences(
     screen: Option<Screen>,
 ) {
     // Scripts and saved sessions rely on lines without the keys' labels, so only a person at a terminal gets labels.
-    let labels = if session.console.has_person() { labels } else { &Labels::default() };
+    let labels = if session.console.audience().is_person() { labels } else { &Labels::default() };
     let text = match screen {
         None => format_differences(differences, labels),
         Some(screen) => format_for_screen(differences, labels, screen),

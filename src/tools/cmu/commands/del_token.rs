@@ -36,7 +36,7 @@ enum TokenSelection {
 
 impl Action for DelToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_selection()?;
+        session.check_restrictions()?;
         let operation = match self.selection {
             TokenSelection::All => DeleteTokens::All,
             TokenSelection::InFile(path) => match token_file::load(&path) {

@@ -19,8 +19,6 @@ struct Exit;
 
 impl Action for Exit {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        // After a failed `server`, this command may fail too. It still ends the lines that were meant for that server.
-        session.clear_failed_selection();
         let selected_server = session.pinned.take();
         session.carry_over.note_selection(None);
         if selected_server.is_some() {

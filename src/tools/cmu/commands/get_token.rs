@@ -56,7 +56,7 @@ struct GetToken {
 
 impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_selection()?;
+        session.check_restrictions()?;
         let Self { operation, file } = *self;
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check the file first, so that the servers do not issue tokens that cannot be saved.

@@ -64,7 +64,7 @@ impl Action for ListKeys {
             session.tally.add_json_field("keys", || rows.iter().map(KeyRow::json_data).collect());
             session.console.list(&format_table(&key_table.servers, &rows));
             warn_of_unseen_keys(session, &key_table.servers, &rows);
-            if rows.is_empty() && self.word.is_some() && session.console.screen().is_some() {
+            if rows.is_empty() && self.word.is_some() && session.console.audience().screen.is_some() {
                 session
                     .console
                     .hint("The word is sought in labels only. Omit it to see all keys with their owners.");

@@ -32,7 +32,6 @@ impl Action for EnterServerMode {
         // all the others.
         session.pinned = Some(self.number);
         session.carry_over.note_selection(Some(self.number));
-        session.clear_failed_selection();
         let mode = match session.server(self.number) {
             Some(server) if !server.is_connected() => {
                 return Err(Stop::failed(format!("{server} is not connected")));

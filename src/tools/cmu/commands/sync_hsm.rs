@@ -87,7 +87,7 @@ impl Action for SyncHsm {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
-        session.check_selection()?;
+        session.check_restrictions()?;
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
@@ -318,7 +318,7 @@ impl SyncRun<'_, '_> {
         let labels = Labels::read(self.session, inventories, &handles);
         let text = format_preview(inventories, self.source, plans, &labels);
         self.session.hint_at_clusters();
-        if self.session.console.has_person() {
+        if self.session.console.audience().is_person() {
             self.session.console.list(&text);
         } else {
             self.session.console.warn(text.trim_end());

@@ -117,9 +117,9 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     }
 
     /// Reconnects to the servers in scope, prints a heading such as `Creating User alice(CU) on 3 nodes`, and returns
-    /// the scope. Fails if a script has meant the change for a server that it could not select.
+    /// the scope. Fails if the change is restricted.
     fn start(&mut self) -> Result<Vec<usize>, Stop> {
-        self.session.check_selection()?;
+        self.session.check_restrictions()?;
         let scope = self.session.scope();
         self.session.reconnect(&scope);
 
@@ -147,7 +147,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     /// prompt. Finding that advice takes requests to the cluster, which is borrowed while the supervisor runs. So the
     /// supervisor ends the dry run, and defers the prompt to this function.
     fn dry_run<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) -> PreparedChange {
-        let advises_first = self.session.console.has_person() && self.session.on_refusal == OnRefusal::Ask;
+        let advises_first =
+            self.session.console.audience().is_person() && self.session.on_refusal == OnRefusal::Ask;
         loop {
             if advises_first {
                 self.prompt_state.unanimous_rejection = UnanimousRejection::Defer;

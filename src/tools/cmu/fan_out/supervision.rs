@@ -235,7 +235,7 @@ impl ChangeSupervisor<'_, '_> {
     fn later_failures_for_same_prompt(&self, server: &Server, failure: &ServerError) -> Vec<(usize, String)> {
         // The input may come from a program that was written for the original, AWS's own `cloudhsm_mgmt_util`. Such a
         // program waits for a separate prompt about each server.
-        if self.console.borrow().is_aws_compatible() || !self.is_failure_of_all(failure) {
+        if self.console.borrow().expects_every_prompt() || !self.is_failure_of_all(failure) {
             return Vec::new();
         }
         // Servers are handled in order, so the earlier ones are done.

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::data::reply_data;
 use crate::tools::cmu::commands::enable_e2e::warn_of_limitation_beside_json;
 use crate::tools::cmu::{COMMANDS, Outcome, Row, Session};
+use crate::ui::Message;
 use crate::ui::redact_complete_line;
 use client::cluster::{Server, ServerError};
 
@@ -31,7 +32,7 @@ impl Session<'_> {
         let line = redact_complete_line(|line| COMMANDS.redact(line), line);
         let command_fields = self.tally.take_extra();
 
-        self.console.record(&mut |text| {
+        self.console.show(Message::Record(&mut |text| {
             let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
             // `text` is what the command has printed. It is omitted if the command and all of its servers have
             // succeeded, because the rows then contain the command's results. A notice that is only in the text, such
@@ -51,7 +52,7 @@ impl Session<'_> {
                 object.extend(command_fields.clone());
             }
             format!("{object}\n")
-        });
+        }));
     }
 
     /// Prints a JSON line for the start of a session, if it failed. Certificate errors go to standard error.
@@ -76,7 +77,7 @@ impl Session<'_> {
         let servers: Vec<Value> = self.cluster.servers().iter().map(row).collect();
 
         // This call also takes the text of a successful start, which keeps that text out of the first command's object.
-        self.console.record(&mut |text| {
+        self.console.show(Message::Record(&mut |text| {
             let object = json!({
                 "command": "start",
                 "line": "",
@@ -87,7 +88,7 @@ impl Session<'_> {
                 "text": text.lines().collect::<Vec<_>>(),
             });
             if has_started { String::new() } else { format!("{object}\n") }
-        });
+        }));
     }
 
     /// Returns one row for each server that the command contacted or should have contacted.

@@ -107,7 +107,7 @@ impl CopyRoute {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
-        session.check_selection()?;
+        session.check_restrictions()?;
         if session.server(destination).is_none() {
             return Err(no_such_server(session, destination));
         }

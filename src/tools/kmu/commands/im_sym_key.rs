@@ -38,6 +38,8 @@ const FILE: Argument = Argument::flag("-f", "key-file", Kind::File, "Key filenam
 const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Handle, "wrapping key handle")
     .help("handle of an AES key with OBJ_ATTR_ENCRYPT and OBJ_ATTR_UNWRAP");
 
+const NEEDS_BYTES: &str = "The file has hexadecimal text, but imSymKey needs the key's bytes. To convert it, run in a shell: xxd -r -p FILE > NEW_FILE";
+
 struct ImSymKey {
     key_type: RequestedType,
     file: String,
@@ -75,7 +77,9 @@ impl Action for ImSymKey {
         if !is_valid_length(key_type, value.len()) {
             let length = value.len();
             let number = key_type.number();
-            return Err(Stop::failed(line(&format!("Invalid key size {length} for key type {number}"))));
+            let stop = Stop::failed(line(&format!("Invalid key size {length} for key type {number}")));
+            let is_hexadecimal = length > 1 && value.trim_ascii().iter().all(u8::is_ascii_hexdigit);
+            return Err(stop.with_cause(session, is_hexadecimal.then(|| NEEDS_BYTES.to_owned())));
         }
         let class = KeyClass::Secret;
         Import { value, class, key_type, wrapping, wrapping_key_file, template }.run(session, details)

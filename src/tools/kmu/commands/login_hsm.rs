@@ -8,6 +8,7 @@ use crate::tools::kmu::session::{ServerResults, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Session};
 use crate::tools::outcome::Effect;
+use crate::tools::passwords::shown_variable;
 use crate::ui::{Input, ask_password};
 use client::cluster::ServerError;
 use client::login::{log_in, outcome};
@@ -98,7 +99,12 @@ impl Action for LoginHsm {
 
 fn password_from_environment(variable: &str) -> Result<Secret, Stop> {
     let password = env::var(variable).ok().filter(|password| !password.is_empty());
-    let unset = || line(&format!("Error: environment variable {variable} is unset, empty or not UTF-8"));
+    let unset = || {
+        line(&format!(
+            "Error: environment variable {} is unset, empty or not UTF-8",
+            shown_variable(variable)
+        ))
+    };
     password.map(Secret::new).ok_or_else(|| Stop::failed(unset()))
 }
 

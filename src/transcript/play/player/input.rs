@@ -1,4 +1,4 @@
-//! Implements [`Console`] for the player: when a tool shows a prompt, this file finds the line that answers it.
+//! Makes the player a [`Console`](crate::ui::Console): when a tool shows a prompt, this file finds the line that answers it.
 //!
 //! A transcript shows each prompt with its input. A Markdown [page](crate::transcript#terms) may leave prompts out. A
 //! page may also give input without prompts, in *run lines*: the block below `#! run`, or a hidden `#! run COMMAND`.
@@ -14,18 +14,17 @@ use crate::transcript::compare::failure_words::shows_failure;
 use crate::transcript::compare::part::Strictness;
 use crate::transcript::journal::Command;
 use crate::transcript::line::{
-    CONTINUATION_PROMPT, LineKind, is_command_input, is_confirmation, is_password_prompt, option_answer,
-    strip_prompt, tool_of,
+    LineKind, is_command_input, is_confirmation, is_password_prompt, option_answer, strip_prompt, tool_of,
 };
 use crate::transcript::parsed::Source;
-use crate::ui::{Console, Input, Screen};
+use crate::ui::{
+    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputStatus, Message, Place, Progress, Question,
+    Reader, Reply, Screen,
+};
 
 /// The screen of a session that is played as a human's. The real size is not known, so this screen is large enough that
 /// nothing is condensed to fit it.
 const SCREEN: Screen = Screen { rows: 10_000, columns: 1_000 };
-
-/// The console of one of several sessions that read from the same player.
-pub(crate) struct SharedPlayer<'p, S>(pub(crate) &'p RefCell<Player<S>>);
 
 impl<S: Stage> Player<S> {
     /// Returns the index of the next line that has this prompt, and the text after the prompt. The search for a command
@@ -82,10 +81,7 @@ impl<S: Stage> Player<S> {
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.has_ended_early()
-                || (is_command_prompt && self.has_diverged())
-                || (!is_password_prompt(prompt) && self.stops_before_deletion(at))
-            {
+            if self.has_ended_early() || (is_command_prompt && self.has_diverged()) {
                 return Some(Input::Ended);
             }
             self.record_typed_line(at, prompt, &typed);
@@ -228,23 +224,15 @@ impl<S: Stage> Player<S> {
         Input::Interrupted
     }
 
-    /// Returns whether one of the current command's remaining lines begins with this text.
-    fn shows(&self, text: &str) -> bool {
-        self.before_next_command().any(|at| self.line_at(at).trim_start().starts_with(text))
-    }
-}
-
-/// Returns whether an answer declines a confirmation, or does not choose Retry after a server has failed.
-fn declines(prompt: &str, typed: &str) -> bool {
-    (is_confirmation(prompt) || prompt.starts_with("Retry"))
-        && !typed.trim_start().starts_with(['y', 'Y', 'r', 'R'])
-}
-
-impl<S: Stage> Console for Player<S> {
-    fn line(&mut self, prompt: &str) -> Input<String> {
-        if prompt == CONTINUATION_PROMPT {
-            return self.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended);
-        }
+    /// Reads a command at whichever of these two prompts the file has next.
+    fn read_command(&mut self, for_programs: &str, with_line_editing: &str) -> Input<String> {
+        let wanted = LineKind::Command(tool_of(for_programs.trim_end()));
+        // Most files have only one of the prompts. A separate search for the other prompt would read the rest of the
+        // file before every command.
+        let prompts = [for_programs, with_line_editing];
+        let is_open = ![for_programs, ""].contains(&with_line_editing);
+        let found = if is_open { self.find_any(&prompts, wanted) } else { None };
+        let prompt = found.map_or(for_programs, |(_, prompt, _)| prompt);
 
         self.last_prompt = Some(prompt.to_owned());
         self.exhausted_at = None;
@@ -272,161 +260,109 @@ impl<S: Stage> Console for Player<S> {
                 self.evaluation.stopped_at = self.pause_line;
                 return Input::Ended;
             }
-            let command = Command::typed(self.next, tool, line);
-            let is_deletion = self.is_deletion(self.last_command);
-            self.journal.log().begin_command(Command { source, is_deletion, ..command });
+            self.shows_repeated_login = self.shows("Logged in again as ");
+            self.journal.log().begin_command(Command { source, ..Command::typed(self.next, tool, line) });
         }
         input
     }
 
-    fn answer(&mut self, prompt: &str) -> Input<String> {
-        self.respond(prompt, &|_| true)
-    }
-
-    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        Some(self.respond(prompt, is_answer))
-    }
-
-    fn choose_skipping(
-        &mut self,
-        prompt: &str,
-        is_answer: &dyn Fn(&str) -> bool,
-        is_leftover: &dyn Fn(&str) -> bool,
-    ) -> Option<Input<String>> {
+    /// Drops the run lines that answer prompts which have not appeared.
+    fn skip_leftovers(&mut self, is_leftover: &dyn Fn(&str) -> bool) {
         let run_input = self.before_next_command().filter(|at| self.kind(*at) == LineKind::Input);
         let leftovers: Vec<usize> = run_input.take_while(|at| is_leftover(self.line_at(*at))).collect();
         leftovers.into_iter().for_each(|at| self.erase(at));
-
-        self.choose(prompt, is_answer)
-    }
-
-    fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        match self.answer(prompt) {
-            Input::Given(line) => Input::Given(Secret::new(line)),
-            Input::Interrupted => Input::Interrupted,
-            // With line editing, Ctrl-D at a password prompt only cancels the command.
-            Input::Ended if self.played_as == PlayedAs::Person => Input::Interrupted,
-            Input::Ended => Input::Ended,
-        }
-    }
-
-    /// Selects whichever of the two prompts the transcript has next.
-    fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
-        let wanted = LineKind::Command(tool_of(for_programs.trim_end()));
-        // Most files have only one of the prompts. A separate search for the other prompt would read the rest of the
-        // file before every command.
-        self.find_any(&[for_programs, with_line_editing], wanted)
-            .map_or(for_programs, |(_, prompt, _)| prompt)
-    }
-
-    fn print(&mut self, text: &str) {
-        self.journal.print(text);
-    }
-
-    fn screen(&self) -> Option<Screen> {
-        (self.played_as == PlayedAs::Person).then_some(SCREEN)
-    }
-
-    fn advise(&mut self, message: &str) {
-        // Advice is output only if the stage says that a human has typed this session. Otherwise it is recorded as a
-        // hint, which the file may have or omit.
-        if self.stage.has_person() {
-            return self.print(&format!("{message}\n"));
-        }
-        self.journal.log().hints.push(message.to_owned());
-    }
-
-    fn mention_directives(&mut self) {
-        self.journal.log().hints.push(directive_summary());
-    }
-
-    fn has_diagnostics(&self) -> bool {
-        self.played_as == PlayedAs::Person
     }
 
     fn has_person(&self) -> bool {
         self.played_as == PlayedAs::Person || self.stage.has_person()
     }
 
-    fn repeats_logins(&self) -> bool {
-        // Only a human is logged in again automatically. If the file shows that message, the replay must do so, too.
-        self.stage.has_person() || self.shows("Logged in again as ")
-    }
-
-    fn is_aws_compatible(&self) -> bool {
-        // The original is AWS's tool, which has more prompts than a script gets. A page asks for all of those prompts
-        // by showing a Retry prompt.
-        !self.has_person() && self.form.has_all_prompts(|| self.shows("Retry/"))
-    }
-
-    fn is_lost(&self) -> bool {
-        false
+    /// Returns whether one of the current command's remaining lines begins with this text.
+    fn shows(&self, text: &str) -> bool {
+        self.before_next_command().any(|at| self.line_at(at).trim_start().starts_with(text))
     }
 }
 
-impl<S: Stage> Console for SharedPlayer<'_, S> {
-    fn line(&mut self, prompt: &str) -> Input<String> {
-        self.0.borrow_mut().line(prompt)
+/// Returns whether an answer declines a confirmation, or does not choose Retry after a server has failed.
+fn declines(prompt: &str, typed: &str) -> bool {
+    (is_confirmation(prompt) || prompt.starts_with("Retry"))
+        && !typed.trim_start().starts_with(['y', 'Y', 'r', 'R'])
+}
+
+/// Several sessions may read from the same player. It returns no directives, but lets its stage run them, because they
+/// also stand between the sessions, and between pieces of output.
+impl<S: Stage> ConsoleInput for &RefCell<Player<S>> {
+    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
+        let mut player = self.borrow_mut();
+        Reply::Input(match question {
+            Question::Command { editing_prompt, .. } => player.read_command(prompt, editing_prompt),
+            Question::Continuation(_) => {
+                player.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended)
+            }
+            Question::Text => player.respond(prompt, &|_| true),
+            Question::Choice { is_answer, is_leftover } => {
+                player.skip_leftovers(is_leftover);
+                player.respond(prompt, is_answer)
+            }
+            Question::Password => match player.respond(prompt, &|_| true) {
+                // With line editing, Ctrl-D at a password prompt only cancels the command.
+                Input::Ended if player.played_as == PlayedAs::Person => Input::Interrupted,
+                input => input,
+            },
+            Question::NextSession | Question::Unrun => Input::Ended,
+        })
     }
 
-    fn answer(&mut self, prompt: &str) -> Input<String> {
-        self.0.borrow_mut().answer(prompt)
+    fn notify(&mut self, event: Event<'_>) {
+        if matches!(event, Event::CommandsListed) {
+            self.borrow().journal.log().hints.push(directive_summary());
+        }
     }
 
-    fn choose(&mut self, prompt: &str, is_answer: &dyn Fn(&str) -> bool) -> Option<Input<String>> {
-        self.0.borrow_mut().choose(prompt, is_answer)
+    fn status(&self) -> InputStatus {
+        InputStatus::default()
     }
 
-    fn choose_skipping(
-        &mut self,
-        prompt: &str,
-        is_answer: &dyn Fn(&str) -> bool,
-        is_leftover: &dyn Fn(&str) -> bool,
-    ) -> Option<Input<String>> {
-        self.0.borrow_mut().choose_skipping(prompt, is_answer, is_leftover)
+    fn place(&self) -> Option<Place> {
+        Some(Place { source: None, line: self.borrow().last_command + 1 })
     }
 
-    fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        self.0.borrow_mut().secret(prompt)
+    fn progress(&self) -> Option<&Progress> {
+        None
     }
 
-    fn select_prompt<'p>(&self, for_programs: &'p str, with_line_editing: &'p str) -> &'p str {
-        self.0.borrow().select_prompt(for_programs, with_line_editing)
+    fn expects_every_prompt(&self) -> bool {
+        let player = self.borrow();
+        // A page asks for all of AWS's prompts by showing a Retry prompt.
+        !player.has_person() && player.form.has_all_prompts(|| player.shows("Retry/"))
+    }
+}
+
+impl<S: Stage> ConsoleOutput for &RefCell<Player<S>> {
+    fn show(&mut self, message: Message<'_>) {
+        let Player { journal, stage, .. } = &*self.borrow();
+        match message {
+            Message::Text(text) | Message::List(text) => journal.print(text),
+            // Advice is output only if the stage says that a human has typed this session. Otherwise it is recorded as
+            // a hint, which the file may have or omit.
+            Message::Advice(text) | Message::Hint(text) | Message::Warning(text) => {
+                if stage.has_person() {
+                    journal.print(&format!("{text}\n"));
+                } else {
+                    journal.log().hints.push(text.to_owned());
+                }
+            }
+            Message::Record(_) | Message::Waiting(..) | Message::Failure(_) => {}
+        }
     }
 
-    fn print(&mut self, text: &str) {
-        self.0.borrow_mut().print(text);
-    }
-
-    fn screen(&self) -> Option<Screen> {
-        self.0.borrow().screen()
-    }
-
-    fn advise(&mut self, message: &str) {
-        self.0.borrow_mut().advise(message);
-    }
-
-    fn mention_directives(&mut self) {
-        self.0.borrow_mut().mention_directives();
-    }
-
-    fn has_diagnostics(&self) -> bool {
-        self.0.borrow().has_diagnostics()
-    }
-
-    fn has_person(&self) -> bool {
-        self.0.borrow().has_person()
-    }
-
-    fn repeats_logins(&self) -> bool {
-        self.0.borrow().repeats_logins()
-    }
-
-    fn is_aws_compatible(&self) -> bool {
-        self.0.borrow().is_aws_compatible()
-    }
-
-    fn is_lost(&self) -> bool {
-        false
+    fn audience(&self) -> Audience {
+        let player = self.borrow();
+        Audience {
+            reader: if player.has_person() { Reader::Person } else { Reader::Itself },
+            screen: (player.played_as == PlayedAs::Person).then_some(SCREEN),
+            // Only a human is logged in again automatically. If the file shows that, the replay must do so, too.
+            repeats_logins: player.stage.has_person() || player.shows_repeated_login,
+        }
     }
 }

@@ -19,13 +19,13 @@ use std::rc::Rc;
 use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
-use crate::runner::{Directive, SessionOptions};
+use crate::runner::{Decision, Directive, SessionOptions, Trouble};
+use crate::tools::Step;
 use crate::tools::cmu::{self, Caution, OnRefusal};
 use crate::tools::outcome::Outcome;
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::Strictness;
-use crate::transcript::compare::stop::StopRule;
 use crate::transcript::failure::{UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
@@ -36,8 +36,6 @@ use crate::transcript::line::{
 use crate::transcript::parsed::ParsedLine;
 use crate::transcript::stage::Stage;
 use lookalikes::Lookalikes;
-
-pub(super) use input::SharedPlayer;
 
 /// Plays a transcript.
 pub struct Player<S> {
@@ -53,6 +51,8 @@ pub struct Player<S> {
     end: usize,
     /// The index of the last command that was typed.
     last_command: usize,
+    /// Whether the file shows that this command logs in again by itself.
+    shows_repeated_login: bool,
     /// The last command prompt that the tool has shown in this turn. It may explain why a command with a different
     /// prompt was not played. Reporting an unplayed command clears this field, so that the reason is given only once.
     last_prompt: Option<String>,
@@ -62,7 +62,6 @@ pub struct Player<S> {
     options: SessionOptions,
     /// The comparison of the output so far.
     pub(crate) evaluation: Evaluation,
-    pub(crate) stop_rule: StopRule,
     /// The line number of the command before which the run is to end, so that a person can take over.
     pub(super) pause_line: Option<usize>,
     journal: Journal,
@@ -119,11 +118,11 @@ impl<S: Stage> Player<S> {
             next: 0,
             end: parsed_lines.len(),
             last_command: 0,
+            shows_repeated_login: false,
             last_prompt: None,
             exhausted_at: None,
             options: SessionOptions::default(),
             evaluation: Evaluation::new(&parsed_lines, form, strictness),
-            stop_rule: StopRule::Never,
             pause_line: None,
             parsed_lines,
             journal: Journal::default(),
@@ -151,16 +150,8 @@ impl<S: Stage> Player<S> {
 
     /// Consumes the comments and blank lines before a session, and runs the directives among them.
     pub fn read_comments(&mut self) {
-        let stop_rule = self.stop_rule;
-        self.read_comments_under(|| stop_rule);
-    }
-
-    /// Works like [`read_comments`](Self::read_comments). `stop_rule` returns the rule that is in effect, which an
-    /// `#! options` among the lines may change.
-    pub(super) fn read_comments_under(&mut self, stop_rule: impl Fn() -> StopRule) {
         self.journal.log().current = None;
         while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
-            self.stop_rule = stop_rule();
             if self.kind(self.next) == LineKind::Directive {
                 // If `#! file` stands above this directive, its output must be compared before the directive may run.
                 self.journal.log().close(String::new(), 0);
@@ -240,31 +231,24 @@ impl<S: Stage> Player<S> {
 
     /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
     pub(super) fn has_diverged(&mut self) -> bool {
-        self.evaluation.stops(&self.journal.log(), self.stop_rule)
-    }
-
-    /// Returns whether the run must stop before the line at this index. Unless the stop rule is `Never`, it must if
-    /// the line deletes a key or a user, and an earlier line makes that unsafe, for example by not being played.
-    fn stops_before_deletion(&mut self, at: usize) -> bool {
-        self.stop_rule != StopRule::Never
-            && self.is_deletion(at)
-            && self.evaluation.stops_in_doubt(&self.journal.log(), at + 1, self.stop_rule)
+        self.evaluation.stops(&self.journal.log())
     }
 
     /// Returns whether the line at this index is a directive that would change the cluster, although the run must stop.
     fn stops_before_directive(&mut self, at: usize) -> bool {
-        if self.kind(at) != LineKind::Directive || self.stop_rule == StopRule::Never {
+        let guard = self.journal.log().guard.clone();
+        if self.kind(at) != LineKind::Directive || !guard.policy().is_protective() {
             return false;
         }
         // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
         if self.journal.log().running.is_some() {
-            if self.stop_rule.heeds_failures()
+            if guard.foresee(Trouble::Failure, Step::Delete) != Decision::Run
                 && self.is_deletion(at)
                 && self.will_fail_unexpectedly_below(at)
             {
                 self.evaluation.stop_at(at + 1, FindingKind::DeletionAtUnansweredPrompt);
             }
-            return self.evaluation.stopped_at.is_some() || self.stops_before_deletion(at);
+            return self.evaluation.stopped_at.is_some();
         }
         // If the last command's expected output follows, it is too early to tell whether that command went well.
         // If the session has run no command yet, that output is the tool's banner, which is no reason to stop.
@@ -280,7 +264,7 @@ impl<S: Stage> Player<S> {
             Some(Directive::Fault(fault)) => fault.what != FaultKind::Connection(ConnectionFault::Open),
             other => matches!(other, Some(Directive::Setup(_))),
         };
-        (may_do_harm && self.has_diverged()) || self.stops_before_deletion(at)
+        may_do_harm && self.has_diverged()
     }
 
     fn is_deletion(&self, at: usize) -> bool {
@@ -414,7 +398,7 @@ impl<S: Stage> Player<S> {
         };
         if is_command {
             let line = line.trim().to_owned();
-            self.journal.log().unplayed.push(UnplayedLine {
+            self.journal.log().note_unplayed(UnplayedLine {
                 number: at + 1,
                 reason: UnplayedReason::NoPrompt,
                 line,

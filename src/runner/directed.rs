@@ -1,0 +1,117 @@
+//! Stands between a session and its source of lines, and runs the directives that the source returns.
+//!
+//! A directive may arrive at any prompt, also within a command, which knows nothing of directives.
+
+use std::collections::VecDeque;
+
+use super::{Directive, Guard};
+use crate::ui::{
+    Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, Event, Input, InputStatus, Message,
+    Place, Progress, Question, Reply,
+};
+
+/// Runs directives.
+pub(crate) trait Director {
+    /// Runs a directive. `source` is where the directive has come from.
+    fn direct(&self, directive: &DirectiveLine, source: &mut dyn Console);
+
+    /// Returns whether a directive has ended the session, so that it gets no further line.
+    fn has_halted(&self) -> bool;
+}
+
+/// A console whose directives go to a [`Director`].
+pub(crate) struct Directed<'c, D> {
+    source: &'c mut dyn Console,
+    director: D,
+    guard: Guard,
+    /// The directives that wait until the current command has ended.
+    pub(crate) postponed: VecDeque<DirectiveLine>,
+}
+
+impl<'c, D: Director> Directed<'c, D> {
+    pub(crate) fn new(source: &'c mut dyn Console, director: D, guard: Guard) -> Self {
+        Self { source, director, guard, postponed: VecDeque::new() }
+    }
+
+    /// Returns whether a directive at a command's prompt must wait for that command's result.
+    ///
+    /// If the prompt gets no answer, the command is likely to fail, and no deletion may follow that failure. A set-up
+    /// below a postponed deletion waits too, because it may rely on the deletion, as by creating the user again.
+    fn must_wait(&self, DirectiveLine { text, below, .. }: &DirectiveLine) -> bool {
+        if self.postponed.is_empty() {
+            matches!(below, Below::Other | Below::End)
+                && self.guard.policy().is_protective()
+                && Directive::is_deletion(text)
+        } else {
+            Directive::is_deletion(text) || Directive::is_setup(text)
+        }
+    }
+
+    fn run(&mut self, directive: &DirectiveLine) {
+        if self.source.status().is_attended {
+            self.guard.excuse_all();
+        }
+        if let Some(progress) = self.source.progress() {
+            progress.note_directive(directive.place.shown());
+        }
+        self.director.direct(directive, self.source);
+        if self.director.has_halted() {
+            self.source.notify(Event::Halted);
+        }
+    }
+}
+
+impl<D: Director> ConsoleInput for Directed<'_, D> {
+    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
+        let is_between_commands = matches!(question, Question::Command { .. } | Question::NextSession);
+        while !self.director.has_halted() {
+            let postponed = if is_between_commands { self.postponed.pop_front() } else { None };
+            let directive =
+                match postponed.map_or_else(|| self.source.read(prompt, question), Reply::Directive) {
+                    Reply::Directive(directive) => directive,
+                    reply => return reply,
+                };
+            if !is_between_commands && self.must_wait(&directive) {
+                self.postponed.push_back(directive);
+                continue;
+            }
+
+            self.run(&directive);
+            // A typed directive counts as a comment, so that the next prompt shows the session's new state.
+            if is_between_commands && directive.below == Below::Unknown {
+                return Reply::Input(Input::Given(directive.text));
+            }
+        }
+        Reply::Input(Input::Ended)
+    }
+
+    fn notify(&mut self, event: Event<'_>) {
+        self.source.notify(event);
+    }
+
+    fn status(&self) -> InputStatus {
+        self.source.status()
+    }
+
+    fn place(&self) -> Option<Place> {
+        self.source.place()
+    }
+
+    fn progress(&self) -> Option<&Progress> {
+        self.source.progress()
+    }
+
+    fn expects_every_prompt(&self) -> bool {
+        self.source.expects_every_prompt()
+    }
+}
+
+impl<D> ConsoleOutput for Directed<'_, D> {
+    fn show(&mut self, message: Message<'_>) {
+        self.source.show(message);
+    }
+
+    fn audience(&self) -> Audience {
+        self.source.audience()
+    }
+}

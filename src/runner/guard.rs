@@ -1,0 +1,185 @@
+//! Remembers what has gone wrong in a run, and says what the [rule](super::stop) then allows.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::Directive;
+use super::stop::{Decision, OnError, Policy, Trouble, decide};
+use crate::tools::outcome::{CommandResult, ErrorKind};
+use crate::tools::{Bearing, Restrictions, Step};
+use crate::ui::Place;
+
+/// The troubles of all sessions and files of one run. All clones of this value share them.
+#[derive(Clone, Default)]
+pub(crate) struct Guard(Arc<Mutex<State>>);
+
+#[derive(Default)]
+struct State {
+    policy: Policy,
+    /// The name of the file that `check` or `record` is playing.
+    file: String,
+    /// The first trouble of each kind that is not settled.
+    incidents: Vec<Incident>,
+}
+
+struct Incident {
+    trouble: Trouble,
+    /// The line's number. `None` if the line was typed, or is in an earlier file.
+    line: Option<usize>,
+    /// The reason that a refusal gives.
+    reason: String,
+}
+
+impl Guard {
+    /// Returns a guard for one file, or for a program's scripts.
+    pub(crate) fn new(policy: Policy) -> Self {
+        Self(Arc::new(Mutex::new(State { policy, ..State::default() })))
+    }
+
+    /// Begins another file of the run. Whatever would have held back a deletion in the last file still does.
+    pub(crate) fn begin_file(&self, name: &str, policy: Policy) {
+        let mut state = self.state();
+        state.set_policy(policy);
+        name.clone_into(&mut state.file);
+        state.incidents.truncate(1);
+        for incident in &mut state.incidents {
+            (incident.trouble, incident.line) = (Trouble::Failure, None);
+        }
+    }
+
+    /// Sets the `--on-error` of the command line and of the file.
+    pub(super) fn set_on_error(&self, given: Option<OnError>, stated: Option<OnError>) {
+        let mut state = self.state();
+        let policy = Policy { given, stated, ..state.policy };
+        state.set_policy(policy);
+    }
+
+    /// A new session goes to all servers, as its author must intend. But a failed selection has not been settled.
+    pub(super) fn begin_session(&self) {
+        let mut state = self.state();
+        if let Some(at) = state.incidents.iter().position(|it| it.trouble == Trouble::Selection) {
+            let failure = Incident { trouble: Trouble::Failure, ..state.incidents.remove(at) };
+            state.add(Trouble::Failure, |_| failure);
+        }
+    }
+
+    pub(crate) fn policy(&self) -> Policy {
+        self.state().policy
+    }
+
+    /// Returns what happens to a step if this trouble stands above it.
+    pub(crate) fn foresee(&self, trouble: Trouble, step: Step) -> Decision {
+        decide(self.policy(), trouble, step)
+    }
+
+    /// Notes the result of a command. `place` returns the line's place, or else the text of the typed line.
+    pub(super) fn note_result(&self, result: &CommandResult, place: impl FnOnce() -> Result<Place, String>) {
+        let (trouble, is_settled) = match result.bearing {
+            Bearing::Nothing => return,
+            Bearing::Deletions if !result.outcome.is_failure() => return,
+            Bearing::Deletions => (Trouble::Failure, false),
+            Bearing::Login => (Trouble::Login, !result.outcome.is_failure()),
+            Bearing::Selection => (Trouble::Selection, !result.outcome.is_failure()),
+            Bearing::AllServers => (Trouble::Selection, true),
+        };
+        let mut state = self.state();
+        if is_settled {
+            return state.incidents.retain(|incident| incident.trouble != trouble);
+        }
+        let was_withheld = result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Withheld);
+        let what = if was_withheld { "was not run" } else { trouble.describe() };
+        state.add(trouble, |file| match place() {
+            Ok(place) => Incident::at(trouble, place, file, what),
+            // An expect script may react to the word "error" in the option's name.
+            Err(typed) => Incident {
+                trouble,
+                line: None,
+                reason: format!(
+                    "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
+                ),
+            },
+        });
+    }
+
+    pub(crate) fn note(&self, trouble: Trouble, place: Place) {
+        self.state().add(trouble, |file| Incident::at(trouble, place, file, trouble.describe()));
+    }
+
+    /// Notes a trouble in the file that is being played.
+    pub(crate) fn note_line(&self, trouble: Trouble, line: usize) {
+        self.note(trouble, Place { source: None, line });
+    }
+
+    /// Forgets the failure in this line, because the transcript shows it.
+    pub(crate) fn excuse(&self, line: usize) {
+        let is_failure = |trouble| matches!(trouble, Trouble::Failure | Trouble::Login | Trouble::Selection);
+        self.state().incidents.retain(|it| it.line != Some(line) || !is_failure(it.trouble));
+    }
+
+    /// Forgets all troubles, because whoever has entered the next line has seen them.
+    pub(super) fn excuse_all(&self) {
+        self.state().incidents.clear();
+    }
+
+    /// Returns what the next line may not do.
+    pub(super) fn restrictions(&self) -> Restrictions {
+        let state = self.state();
+        let reason = |step| state.preventing(step).next().map(|incident| incident.reason.clone());
+        Restrictions { on_change: reason(Step::Change), on_deletion: reason(Step::Delete) }
+    }
+
+    /// Returns the reason why a directive may not run, if there is one. A directive has a login and servers of its own,
+    /// so only a deletion is restricted.
+    pub(crate) fn restriction_on(&self, directive: &Directive<'_>) -> Option<String> {
+        if directive.deletes() { self.restrictions().on_deletion } else { None }
+    }
+
+    /// Returns the first line of the current file that has stopped the run, if one has.
+    pub(crate) fn stopping_line(&self) -> Option<usize> {
+        self.state().preventing(Step::Read).filter_map(|incident| incident.line).min()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    /// A trouble that the old policy has tolerated stays tolerated.
+    fn set_policy(&mut self, policy: Policy) {
+        let old = std::mem::replace(&mut self.policy, policy);
+        self.incidents.retain(|it| decide(old, it.trouble, Step::Delete) != Decision::Run);
+    }
+
+    /// Adds the incident that `make` returns for the current file's name, unless there is one of its kind.
+    fn add(&mut self, trouble: Trouble, make: impl FnOnce(&str) -> Incident) {
+        if self.policy.is_protective() && self.incidents.iter().all(|it| it.trouble != trouble) {
+            self.incidents.push(make(&self.file));
+        }
+    }
+
+    fn preventing(&self, step: Step) -> impl Iterator<Item = &Incident> {
+        self.incidents.iter().filter(move |it| decide(self.policy, it.trouble, step) != Decision::Run)
+    }
+}
+
+impl Incident {
+    fn at(trouble: Trouble, Place { source, line }: Place, file: &str, what: &str) -> Self {
+        let source = source.as_deref().unwrap_or(file);
+        let reason = format!("not run, because {source}:{line} {what}; --on-error continue overrides that");
+        Self { trouble, line: Some(line), reason }
+    }
+}
+
+impl Trouble {
+    /// Returns what a refusal says about the line.
+    fn describe(self) -> &'static str {
+        match self {
+            Self::LastCommand | Self::Failure => "has failed",
+            Self::Login => "has failed to log in",
+            Self::Selection => "has failed to choose the servers",
+            Self::LeftOut => "was not run, or shows another key handle",
+            Self::NewOutput | Self::Difference | Self::Regression => "differs",
+            Self::Warning => "has a warning",
+        }
+    }
+}
