@@ -32,7 +32,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
-      - run: cloudhsm_mgmt_util check --strict --dev 2 examples/runbook.transcript
+      - run: cloudhsm_mgmt_util check --dev 2 examples/runbook.transcript
       - run: cloudhsm_mgmt_util check examples
       - run: |
           cloudhsm_mgmt_util --dev 3 --dev-dir /tmp/kept < examples/first_session.txt

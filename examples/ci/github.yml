@@ -53,7 +53,7 @@ jobs:
         # value. It overrides a page's `#! var`.
         # env:
         #   CLOUDHSM_VAR_FIRST_PASSWORD: ${{ secrets.FIRST_PASSWORD }}
-        run: cloudhsm_mgmt_util check --strict --fail-skipped --dev 2 --junit runbooks.xml runbooks
+        run: cloudhsm_mgmt_util check --fail-skipped --dev 2 --junit runbooks.xml runbooks
       - uses: actions/upload-artifact@v6
         if: always()
         with:

@@ -315,6 +315,7 @@ Approval File = officer1.token.sig2;
             (" = ", " : "),
             (" = ", "="),
             ("\n", "\r\n"),
+            ("\n", "\r"),
             ("\n", "\n\t "),
             ("officer2;", "officer2  ;"),
             ("officer2;", "officer2"),

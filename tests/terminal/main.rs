@@ -49,6 +49,7 @@ mod state;
 mod tools;
 mod trigger_words;
 mod typing_detection;
+mod unattended;
 mod waiting_paste;
 
 use std::fs;

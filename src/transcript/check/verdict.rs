@@ -155,8 +155,8 @@ mod tests {
             ),
             (
                 vec![differs(), FindingKind::NowSucceeds.at(2)],
-                [Verdict::Differs, Verdict::Updated, Verdict::Updated],
-                [1, 2, 2],
+                [Verdict::Differs, Verdict::NotUpdated, Verdict::NotUpdated],
+                [1; 3],
             ),
             (
                 vec![FindingKind::NoCommand.into()],

@@ -5,7 +5,9 @@ mod absence;
 mod copies;
 mod named_cluster;
 mod named_key;
+mod passwords;
 mod side_effects;
+mod unattended;
 
 use testutils::cluster::{Cluster, unused_net};
 use testutils::process::quoted;

@@ -91,6 +91,18 @@ fn no_file_is_encrypted_with_a_key_that_will_never_decrypt_it() {
 }
 
 #[test]
+fn a_key_in_hexadecimal_text_is_refused_with_the_way_to_its_bytes() {
+    on_lasting_cluster(
+        1,
+        "kmu genSymKey -t 31 -s 32 -l wrapping
+        openssl rand -hex 32 > text; openssl rand 33 > bytes
+        ends 1 \"needs the key's bytes\" kmu imSymKey -f text -t 31 -l imported -w 6
+        ends 1 'Invalid key size 33' kmu imSymKey -f bytes -t 31 -l imported -w 6
+        fails grep hexadecimal output",
+    );
+}
+
+#[test]
 fn no_output_replaces_another_private_key() {
     on_lasting_cluster(
         2,

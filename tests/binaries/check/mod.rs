@@ -20,6 +20,7 @@ mod missing_answers;
 mod named_cluster;
 mod names;
 mod omissions;
+mod only_what_ran;
 mod page;
 mod passwords;
 mod pipes;

@@ -19,7 +19,7 @@
 //! | the width of a usage error of `cloudhsm-cli` | any file | `Comparison::as_worded` |
 //! | the hints that this run would give a person | any file | [`hints::blanked`] |
 //! | the key labels that only a person sees, and the prompts that a person is spared | any file | a second play, by `PlayedAs::Person` |
-//! | the default cluster in the prompt of `cloudhsm-cli`, in place of the last one used | any file | `Console::select_prompt` |
+//! | the default cluster in the prompt of `cloudhsm-cli`, in place of the last one used | any file | `Player::read_command` |
 //! | a startup banner without its beginning, or none | a transcript | `banner::trim` |
 //! | the same, and a session without the tool's last line | a page | `Form::may_omit_banner`, `Omissions::Beginning` |
 //! | any text above the startup banner | a transcript | `plain::read`, `banner::trim` |

@@ -1,0 +1,66 @@
+//! A new password is the intended one, and a misplaced one stays secret.
+
+use super::on_lasting_cluster;
+
+#[test]
+fn a_new_password_that_is_a_slip_is_refused() {
+    on_lasting_cluster(
+        1,
+        r#"create() { admin user create --username dave --role crypto-user "$@"; }
+        for slip in '$ADMIN_PASSWORD' '${admin_pw}' -env=ADMIN_PW; do
+            ends 1 'looks like a variable' co "createUser CU dave $slip"
+            ends 1 'looks like a variable' co "changePswd CO admin $slip"
+            ends 1 'looks like a variable' create --password="$slip"
+            ends 1 'looks like a variable' cloudhsm_mgmt_util --syntax-check --yes -c "createUser CU dave $slip"
+        done
+        NEW=$'secret12\r' ends 1 'line break' co 'createUser CU dave -env NEW'
+        NEW=$'\xef\xbb\xbfsecret12' ends 1 'byte order mark' co 'createUser CU dave -env NEW'
+        ends 1 'line break' create --password $'secret12\n'
+        ends 1 'ends with blanks' co 'createUser CU dave -hpswd' 'secret12 ' 'secret12 '
+        printf 'secret12 \nsecret12 \n' > lines; ends 1 'ends with blanks' create < lines
+        fails grep dave <(co listUsers)
+
+        # These set the password that they show, with which the user can then log in.
+        NEW='$ADMIN_PW' co 'createUser CU u1 -env NEW'
+        co 'createUser CU u2 -hpswd' '$ADMIN_PW' '$ADMIN_PW' 'createUser CU u3 $ecret123  '
+        printf '\xef\xbb\xbfsecret12\r\n' > file; co 'createUser CU u4 -file file'
+        co 'loginHSM CU u1 $ADMIN_PW' 'loginHSM CU u2 $ADMIN_PW' 'loginHSM CU u3 $ecret123' 'loginHSM CU u4 secret12'"#,
+    );
+}
+
+#[test]
+fn each_run_of_a_shell_loop_gets_its_own_line_of_a_descriptor() {
+    on_lasting_cluster(
+        1,
+        r#"printf 'first123\r\nsecond123\r\nthird123\r\nfourth123\r\nfifth123\r\n' > passwords
+        echo 'createUser CU u4 -fd 3' > file
+        {
+            co 'createUser CU u1 -fd 3'
+            fails co xyzzy '# createUser CU old -fd 3' 'createUser CU u2 -fd 3' quit 'createUser CU never -fd 3'
+            co 'createUser CU u3 -fd 3'
+            hsmd stop prod; fails cloudhsm_mgmt_util prod -c listUsers -f file; hsmd start prod
+            co 'createUser CU u5 -fd 3'
+        } 3< passwords
+        co 'loginHSM CU u1 first123' 'loginHSM CU u3 third123' 'loginHSM CU u5 fifth123'"#,
+    );
+}
+
+#[test]
+fn a_password_in_the_wrong_place_is_printed_nowhere() {
+    on_lasting_cluster(
+        1,
+        r#"hidden() { fails "$@" > output 2>&1; fails grep s3cret output; }
+        hidden cloudhsm_mgmt_util prod -c 'loginHSM CO admin -env s3cretPw'
+        hidden cloudhsm_mgmt_util prod --output json -c 'loginHSM CO admin -env s3cretPw'
+        echo 'loginHSM -u CU -s alice -env s3cretPw' > script; hidden key_mgmt_util prod scriptfile script
+        ends 1 'variable UNSET_NAME is' cloudhsm_mgmt_util prod -c 'loginHSM CO admin -env UNSET_NAME'
+        lower=officer123 ends 0 'env lower' cloudhsm_mgmt_util prod -c 'loginHSM CO admin -env lower'
+
+        for line in 'loginHSM CO admin -env s3cretPw' 'lognHSM CO admin s3cretPw' 'loginHSM s3cretPw' s3cretPw; do
+            printf 'listUsers\n%s\n' "$line" > script
+            hidden cloudhsm_mgmt_util record --config prod --accept-failures script
+        done
+        printf '# loginHSM CO admin s3cretPw\nlistUsers\n' > script
+        ends 0 '^# loginHSM CO admin \*\*' cloudhsm_mgmt_util record --config prod script"#,
+    );
+}

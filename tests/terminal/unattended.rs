@@ -1,0 +1,30 @@
+//! A line that was waiting when a failure appeared deletes nothing. Whoever has seen the failure may delete.
+
+use testutils::cluster::{Cluster, PASSWORD};
+use testutils::process::{PROMPT, program_path, quoted};
+use testutils::terminal::Session;
+
+#[test]
+fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
+    let cluster = Cluster::populated(2);
+    let console = format!("{} {}", quoted(program_path("cloudhsm_mgmt_util")), quoted(cluster.config()));
+    for (line, ending) in [(console.clone(), "\r"), (console.clone(), "\r\n"), (format!("{console} | tee /dev/null"), "\r")] {
+        let mut session = Session::start(&["sh".to_owned(), "-c".to_owned(), line], "xterm");
+        session.wait_for(PROMPT);
+        session.send(&format!("loginHSM CO admin {PASSWORD}{ending}"));
+        session.wait_for("success on server 1");
+        session.wait_for(PROMPT);
+
+        session.send(&["getKeyInfo 99", "listUsers", "deleteUser CU bob", ""].join(ending));
+        session.wait_for("deleteUser failed: not run, because `getKeyInfo 99` has failed while this line was waiting");
+        session.wait_for(PROMPT);
+
+        // An expect script need not wait for the prompt.
+        session.send(&format!("nonsense{ending}"));
+        session.wait_for("Unknown command");
+        session.send(&format!("deleteUser CU bob{ending}"));
+        session.wait_for("deleteUser success on server 1");
+        session.send(&format!("createUser CU bob {PASSWORD}\ry\rquit\r"));
+        session.wait_for_end();
+    }
+}
