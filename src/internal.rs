@@ -12,8 +12,8 @@ pub mod programs {
 
 pub mod ui {
     pub use crate::ui::{
-        Audience, Completion, ConsoleInput, ConsoleOutput, EchoedBy, Event, Input, InputStatus, Message,
-        Place, Progress, Question, Reply, Script,
+        Audience, Completion, ConsoleInput, ConsoleOutput, EchoedBy, Event, Input, InputKind, InputStatus,
+        Message, Place, Progress, Reply, Script,
     };
 }
 

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use cloudhsm::internal::transcript::{Player, Stage, markdown, with_wildcards};
-use cloudhsm::internal::ui::{ConsoleInput, Input, Question};
+use cloudhsm::internal::ui::{ConsoleInput, Input, InputKind};
 
 /// Longer than any transcript of the tests, in bytes.
 const MAX: usize = 4096;
@@ -38,13 +38,13 @@ pub(crate) fn play(transcript: &str) {
         // Each command uses up a line, so the session ends. The other prompts need not use up a line: the player
         // cancels a prompt that the transcript does not answer.
         let lines_left = player.borrow().rest().len();
-        if has_ended(player.ask("aws-cloudhsm>", Question::BARE_COMMAND), transcript) {
+        if has_ended(player.ask("aws-cloudhsm>", InputKind::BARE_COMMAND), transcript) {
             return;
         }
         assert!(player.borrow().rest().len() < lines_left, "a command has used up no line of the transcript");
 
         for prompt in ["Do you want to continue(y/n)?", "Enter password: "] {
-            if has_ended(player.ask(prompt, Question::Text), transcript) {
+            if has_ended(player.ask(prompt, InputKind::Text), transcript) {
                 return;
             }
         }

@@ -3,7 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use super::stop::{Decision, OnError, Policy, Trouble};
+use super::stop::{Decision, Hazard, OnError, Policy};
 use super::{Guard, SessionStatus};
 use crate::tools::advice::tilde_hint;
 use crate::tools::outcome::{CommandResult, Outcome};
@@ -69,7 +69,7 @@ pub(crate) fn run_commands(
         let flow = observe(result);
         let Some(command_status) = SessionStatus::after(outcome) else { break EndCause::Quit };
         status = status.max(command_status);
-        if outcome.is_failure() && guard.foresee(Trouble::LastCommand, Step::Read) == Decision::Stop {
+        if outcome.is_failure() && guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop {
             note_progress(console, Progress::stop_at_command);
             break EndCause::Failure;
         }

@@ -6,8 +6,8 @@ use std::collections::VecDeque;
 
 use super::{Directive, Guard};
 use crate::ui::{
-    Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, Event, Input, InputStatus, Message,
-    Place, Progress, Question, Reply,
+    Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, Event, Input, InputKind,
+    InputStatus, Message, Place, Progress, Reply,
 };
 
 /// Runs directives.
@@ -62,15 +62,14 @@ impl<'c, D: Director> Directed<'c, D> {
 }
 
 impl<D: Director> ConsoleInput for Directed<'_, D> {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
-        let is_between_commands = matches!(question, Question::Command { .. } | Question::NextSession);
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
+        let is_between_commands = matches!(kind, InputKind::Command { .. } | InputKind::NextSession);
         while !self.director.has_halted() {
             let postponed = if is_between_commands { self.postponed.pop_front() } else { None };
-            let directive =
-                match postponed.map_or_else(|| self.source.read(prompt, question), Reply::Directive) {
-                    Reply::Directive(directive) => directive,
-                    reply => return reply,
-                };
+            let directive = match postponed.map_or_else(|| self.source.read(prompt, kind), Reply::Directive) {
+                Reply::Directive(directive) => directive,
+                reply => return reply,
+            };
             if !is_between_commands && self.must_wait(&directive) {
                 self.postponed.push_back(directive);
                 continue;

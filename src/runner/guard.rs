@@ -3,12 +3,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Directive;
-use super::stop::{Decision, OnError, Policy, Trouble, decide};
+use super::stop::{Decision, Hazard, OnError, Policy, decide};
 use crate::tools::outcome::{CommandResult, ErrorKind};
 use crate::tools::{Bearing, Restrictions, Step};
 use crate::ui::Place;
 
-/// The troubles of all sessions and files of one run. All clones of this value share them.
+/// The hazards of all sessions and files of one run. All clones of this value share them.
 #[derive(Clone, Default)]
 pub(crate) struct Guard(Arc<Mutex<State>>);
 
@@ -17,12 +17,12 @@ struct State {
     policy: Policy,
     /// The name of the file that `check` or `record` is playing.
     file: String,
-    /// The first trouble of each kind that is not settled.
+    /// The first hazard of each kind that is not settled.
     incidents: Vec<Incident>,
 }
 
 struct Incident {
-    trouble: Trouble,
+    hazard: Hazard,
     /// The line's number. `None` if the line was typed, or is in an earlier file.
     line: Option<usize>,
     /// The reason that a refusal gives.
@@ -42,7 +42,7 @@ impl Guard {
         name.clone_into(&mut state.file);
         state.incidents.truncate(1);
         for incident in &mut state.incidents {
-            (incident.trouble, incident.line) = (Trouble::Failure, None);
+            (incident.hazard, incident.line) = (Hazard::Failure, None);
         }
     }
 
@@ -56,9 +56,9 @@ impl Guard {
     /// A new session goes to all servers, as its author must intend. But a failed selection has not been settled.
     pub(super) fn begin_session(&self) {
         let mut state = self.state();
-        if let Some(at) = state.incidents.iter().position(|it| it.trouble == Trouble::Selection) {
-            let failure = Incident { trouble: Trouble::Failure, ..state.incidents.remove(at) };
-            state.add(Trouble::Failure, |_| failure);
+        if let Some(at) = state.incidents.iter().position(|it| it.hazard == Hazard::Selection) {
+            let failure = Incident { hazard: Hazard::Failure, ..state.incidents.remove(at) };
+            state.add(Hazard::Failure, |_| failure);
         }
     }
 
@@ -66,32 +66,32 @@ impl Guard {
         self.state().policy
     }
 
-    /// Returns what happens to a step if this trouble stands above it.
-    pub(crate) fn foresee(&self, trouble: Trouble, step: Step) -> Decision {
-        decide(self.policy(), trouble, step)
+    /// Returns what happens to a step if this hazard stands above it.
+    pub(crate) fn foresee(&self, hazard: Hazard, step: Step) -> Decision {
+        decide(self.policy(), hazard, step)
     }
 
     /// Notes the result of a command. `place` returns the line's place, or else the text of the typed line.
     pub(super) fn note_result(&self, result: &CommandResult, place: impl FnOnce() -> Result<Place, String>) {
-        let (trouble, is_settled) = match result.bearing {
+        let (hazard, is_settled) = match result.bearing {
             Bearing::Nothing => return,
             Bearing::Deletions if !result.outcome.is_failure() => return,
-            Bearing::Deletions => (Trouble::Failure, false),
-            Bearing::Login => (Trouble::Login, !result.outcome.is_failure()),
-            Bearing::Selection => (Trouble::Selection, !result.outcome.is_failure()),
-            Bearing::AllServers => (Trouble::Selection, true),
+            Bearing::Deletions => (Hazard::Failure, false),
+            Bearing::Login => (Hazard::Login, !result.outcome.is_failure()),
+            Bearing::Selection => (Hazard::Selection, !result.outcome.is_failure()),
+            Bearing::AllServers => (Hazard::Selection, true),
         };
         let mut state = self.state();
         if is_settled {
-            return state.incidents.retain(|incident| incident.trouble != trouble);
+            return state.incidents.retain(|incident| incident.hazard != hazard);
         }
         let was_withheld = result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Withheld);
-        let what = if was_withheld { "was not run" } else { trouble.describe() };
-        state.add(trouble, |file| match place() {
-            Ok(place) => Incident::at(trouble, place, file, what),
+        let what = if was_withheld { "was not run" } else { hazard.describe() };
+        state.add(hazard, |file| match place() {
+            Ok(place) => Incident::at(hazard, place, file, what),
             // An expect script may react to the word "error" in the option's name.
             Err(typed) => Incident {
-                trouble,
+                hazard,
                 line: None,
                 reason: format!(
                     "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
@@ -100,22 +100,22 @@ impl Guard {
         });
     }
 
-    pub(crate) fn note(&self, trouble: Trouble, place: Place) {
-        self.state().add(trouble, |file| Incident::at(trouble, place, file, trouble.describe()));
+    pub(crate) fn note(&self, hazard: Hazard, place: Place) {
+        self.state().add(hazard, |file| Incident::at(hazard, place, file, hazard.describe()));
     }
 
-    /// Notes a trouble in the file that is being played.
-    pub(crate) fn note_line(&self, trouble: Trouble, line: usize) {
-        self.note(trouble, Place { source: None, line });
+    /// Notes a hazard in the file that is being played.
+    pub(crate) fn note_line(&self, hazard: Hazard, line: usize) {
+        self.note(hazard, Place { source: None, line });
     }
 
     /// Forgets the failure in this line, because the transcript shows it.
     pub(crate) fn excuse(&self, line: usize) {
-        let is_failure = |trouble| matches!(trouble, Trouble::Failure | Trouble::Login | Trouble::Selection);
-        self.state().incidents.retain(|it| it.line != Some(line) || !is_failure(it.trouble));
+        let is_failure = |hazard| matches!(hazard, Hazard::Failure | Hazard::Login | Hazard::Selection);
+        self.state().incidents.retain(|it| it.line != Some(line) || !is_failure(it.hazard));
     }
 
-    /// Forgets all troubles, because whoever has entered the next line has seen them.
+    /// Forgets all hazards, because whoever has entered the next line has seen them.
     pub(super) fn excuse_all(&self) {
         self.state().incidents.clear();
     }
@@ -144,33 +144,33 @@ impl Guard {
 }
 
 impl State {
-    /// A trouble that the old policy has tolerated stays tolerated.
+    /// A hazard that the old policy has tolerated stays tolerated.
     fn set_policy(&mut self, policy: Policy) {
         let old = std::mem::replace(&mut self.policy, policy);
-        self.incidents.retain(|it| decide(old, it.trouble, Step::Delete) != Decision::Run);
+        self.incidents.retain(|it| decide(old, it.hazard, Step::Delete) != Decision::Run);
     }
 
     /// Adds the incident that `make` returns for the current file's name, unless there is one of its kind.
-    fn add(&mut self, trouble: Trouble, make: impl FnOnce(&str) -> Incident) {
-        if self.policy.is_protective() && self.incidents.iter().all(|it| it.trouble != trouble) {
+    fn add(&mut self, hazard: Hazard, make: impl FnOnce(&str) -> Incident) {
+        if self.policy.is_protective() && self.incidents.iter().all(|it| it.hazard != hazard) {
             self.incidents.push(make(&self.file));
         }
     }
 
     fn preventing(&self, step: Step) -> impl Iterator<Item = &Incident> {
-        self.incidents.iter().filter(move |it| decide(self.policy, it.trouble, step) != Decision::Run)
+        self.incidents.iter().filter(move |it| decide(self.policy, it.hazard, step) != Decision::Run)
     }
 }
 
 impl Incident {
-    fn at(trouble: Trouble, Place { source, line }: Place, file: &str, what: &str) -> Self {
+    fn at(hazard: Hazard, Place { source, line }: Place, file: &str, what: &str) -> Self {
         let source = source.as_deref().unwrap_or(file);
         let reason = format!("not run, because {source}:{line} {what}; --on-error continue overrides that");
-        Self { trouble, line: Some(line), reason }
+        Self { hazard, line: Some(line), reason }
     }
 }
 
-impl Trouble {
+impl Hazard {
     /// Returns what a refusal says about the line.
     fn describe(self) -> &'static str {
         match self {

@@ -52,7 +52,7 @@ pub use setup::Setup;
 pub use start::Preparation;
 pub(crate) use status::{Operator, SessionStatus, code};
 pub use stop::OnError;
-pub(crate) use stop::{CheckMode, Decision, Policy, Trouble};
+pub(crate) use stop::{CheckMode, Decision, Hazard, Policy};
 
 /// Starts the sessions of a program or a file, and runs the directives between and within them.
 pub struct Runner {
@@ -62,7 +62,7 @@ pub struct Runner {
     tool: Cell<Option<Tool>>,
     pub(crate) environment: Environment,
     pub(crate) origins: Origins,
-    /// It protects nothing until the program or the file has given its policy.
+    /// The guard protects nothing until the program or the file has given its policy.
     pub(crate) guard: Guard,
     /// The options of the `#! options` directives so far.
     directive_options: Cell<SessionArguments>,

@@ -11,14 +11,14 @@ use std::sync::atomic::Ordering;
 
 use super::commands::Finished;
 use super::{
-    Decision, Directed, Directive, DirectiveError, Director, EndCause, Operator, Runner, RunnerError,
-    SessionOptions, SessionStatus, Trouble, code, directive, help, run_commands,
+    Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Operator, Runner, RunnerError,
+    SessionOptions, SessionStatus, code, directive, help, run_commands,
 };
 use crate::hsms::{ClustersError, Site};
 use crate::tools::outcome::Effect;
 use crate::tools::{Session, Step, Tool};
 use crate::ui::{
-    self, Console, DirectiveLine, DirectiveSupport, Event, MissingPassword, Question, SessionRules,
+    self, Console, DirectiveLine, DirectiveSupport, Event, InputKind, MissingPassword, SessionRules,
 };
 
 /// The source of the commands, which determines how a failed directive is handled.
@@ -134,7 +134,7 @@ impl Piped {
 
         loop {
             let options = runner.options(SessionOptions::default());
-            let stops_at_failure = runner.guard.foresee(Trouble::LastCommand, Step::Read) == Decision::Stop;
+            let stops_at_failure = runner.guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop;
             runner.tool.set(Some(tool));
             is_used.set(false);
             let ending =
@@ -263,7 +263,7 @@ impl Piped {
     /// wait for input, so a pipe must send `quit` and the directive together.
     fn after_quit(&self, console: &mut dyn Console) -> Option<Stop> {
         if !console.status().is_lost {
-            console.ask("", Question::NextSession);
+            console.ask("", InputKind::NextSession);
         }
         self.stop.take()
     }
@@ -276,7 +276,7 @@ impl Piped {
     ) {
         let Self { runner, own_tool, .. } = self;
         if let Some(left_out) = left_out {
-            runner.guard.note(Trouble::LeftOut, left_out.clone());
+            runner.guard.note(Hazard::LeftOut, left_out.clone());
         }
         let Some(text) = directive(line) else { return };
         let shown = || Directive::redacted(line);

@@ -20,7 +20,7 @@ use crate::tools::Tool;
 use crate::tools::cmu::descriptor_in;
 use crate::tools::grammar::CompletionData;
 use crate::ui::{
-    self, CarryOver, Console, Event, Input, MissingPassword, Progress, Question, ScriptDirectory,
+    self, CarryOver, Console, Event, Input, InputKind, MissingPassword, Progress, ScriptDirectory,
     StandardInput, Verbosity,
 };
 
@@ -116,7 +116,7 @@ impl Program<'_> {
 fn skip_unused_passwords(console: &mut dyn Console) {
     // If no session has started, the script does not know `quit` yet.
     console.notify(Event::SessionBegins(&Tool::Cmu.session_rules(MissingPassword::Fails)));
-    while let Input::Given(line) = console.ask("", Question::Unrun) {
+    while let Input::Given(line) = console.ask("", InputKind::Unrun) {
         let is_usable = |number: &u32| *number != 0 || console.status().standard_input == StandardInput::Free;
         if let Some(number) = descriptor_in(&line).filter(is_usable) {
             // If there is no such line, the next run finds that out.

@@ -38,7 +38,7 @@ pub(crate) struct Policy {
 
 /// Something that has gone wrong above a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Trouble {
+pub(crate) enum Hazard {
     /// The last command has failed, even if harmlessly, or as the transcript shows.
     LastCommand,
     /// A failure that nobody has seen, and on which a deletion may depend.
@@ -86,15 +86,15 @@ impl Policy {
     }
 }
 
-/// Decides what happens to a step below a trouble.
-pub(crate) fn decide(policy: Policy, trouble: Trouble, step: Step) -> Decision {
-    use Trouble::{
+/// Decides what happens to a step below a hazard.
+pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
+    use Hazard::{
         Difference, Failure, LastCommand, LeftOut, Login, NewOutput, Regression, Selection, Warning,
     };
 
     // A file can state that it expects failures. That says nothing about its own mistakes.
     let heeds_failures = policy.on_error() != Some(OnError::Continue);
-    match (trouble, policy.check, step) {
+    match (hazard, policy.check, step) {
         (LastCommand, ..) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
         _ if !policy.is_protective() => Decision::Run,
         (Warning, ..) => Decision::Stop,
@@ -121,19 +121,19 @@ mod tests {
     use super::OnError::{Continue, Stop};
     use super::*;
 
-    const TROUBLES: [Trouble; 9] = [
-        Trouble::LastCommand,
-        Trouble::Failure,
-        Trouble::Login,
-        Trouble::Selection,
-        Trouble::LeftOut,
-        Trouble::NewOutput,
-        Trouble::Difference,
-        Trouble::Regression,
-        Trouble::Warning,
+    const HAZARDS: [Hazard; 9] = [
+        Hazard::LastCommand,
+        Hazard::Failure,
+        Hazard::Login,
+        Hazard::Selection,
+        Hazard::LeftOut,
+        Hazard::NewOutput,
+        Hazard::Difference,
+        Hazard::Regression,
+        Hazard::Warning,
     ];
 
-    /// Each word is for one of `TROUBLES`, and has the decisions for a read, a change and a deletion.
+    /// Each word is for one of `HAZARDS`, and has the decisions for a read, a change and a deletion.
     #[test]
     fn the_table_of_decisions() {
         #[rustfmt::skip]
@@ -158,15 +158,15 @@ mod tests {
         ];
         for (lifetime, given, stated, check, expected) in table {
             let policy = Policy { lifetime, given, stated, check };
-            let letter = |trouble, step| match decide(policy, trouble, step) {
+            let letter = |hazard, step| match decide(policy, hazard, step) {
                 Decision::Run => '.',
                 Decision::Refuse => 'R',
                 Decision::Stop => 'S',
             };
-            let word = |trouble| {
-                String::from_iter([Step::Read, Step::Change, Step::Delete].map(|it| letter(trouble, it)))
+            let word = |hazard| {
+                String::from_iter([Step::Read, Step::Change, Step::Delete].map(|it| letter(hazard, it)))
             };
-            assert_eq!(TROUBLES.map(word).join(" "), expected, "{policy:?}");
+            assert_eq!(HAZARDS.map(word).join(" "), expected, "{policy:?}");
         }
     }
 }

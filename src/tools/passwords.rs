@@ -7,11 +7,11 @@ use crate::ui::{Console, redact_every_word};
 /// The way in which a password has reached a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PasswordOrigin {
-    /// It is written in the command itself.
+    /// A word of the command itself.
     Command,
-    /// It is a line of a script, which answers a prompt.
+    /// A line of a script, which answers a prompt.
     ScriptLine,
-    /// It was typed at a prompt, or comes from a variable, a file or a descriptor.
+    /// What was typed at a prompt, or comes from a variable, a file or a descriptor.
     Elsewhere,
 }
 

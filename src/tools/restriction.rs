@@ -6,10 +6,10 @@
 /// What a command does to the HSMs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// It changes nothing, or only its own session.
+    /// The step changes nothing, or only its own session.
     Read,
     Change,
-    /// It deletes a key or a user.
+    /// The step deletes a key or a user.
     Delete,
 }
 

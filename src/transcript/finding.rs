@@ -332,7 +332,7 @@ pub(crate) enum FindingKind {
     RanOnLastingCluster,
     #[error(
         "note: next time, update this file alone, as any other file that has run would repeat its changes; once this \
-         file's commands succeed, go on with any file that was not run"
+         file's commands succeed, go on with any later file that was not updated"
     )]
     UpdateAlone,
     /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.

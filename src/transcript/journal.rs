@@ -22,7 +22,7 @@ use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
 use crate::hsms::Unused;
-use crate::runner::{self, Directive, EndCause, Guard, Origins, Runner, ShownFile, Trouble, directive_help};
+use crate::runner::{self, Directive, EndCause, Guard, Hazard, Origins, Runner, ShownFile, directive_help};
 use crate::tools::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::tools::{Session, Tool};
 
@@ -421,7 +421,7 @@ impl Log {
     }
 
     pub(super) fn note_unplayed(&mut self, unplayed: UnplayedLine) {
-        self.guard.note_line(Trouble::LeftOut, unplayed.number);
+        self.guard.note_line(Hazard::LeftOut, unplayed.number);
         self.unplayed.push(unplayed);
     }
 
@@ -441,7 +441,7 @@ impl Log {
                 self.printed.push_str(&format!("Error: {error}\n"));
                 result.fail(ErrorKind::Execution, &error.to_string());
                 result.outcome = Outcome::Failed;
-                self.guard.note_line(Trouble::Failure, number);
+                self.guard.note_line(Hazard::Failure, number);
             }
         }
         tracer.trace(&result);

@@ -250,7 +250,8 @@ fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) 
 }
 
 impl Prepared<'_> {
-    /// Plays the file. The result shows the placeholders, and not their values. With a `pause`, the run ends before that command.
+    /// Plays the file. The result shows the placeholders, and not their values. With a `pause`, the run ends before
+    /// that command.
     pub(crate) fn replay(
         &self,
         runner: &Runner,

@@ -1,4 +1,4 @@
-//! How a session reads its commands, and how a command asks its questions.
+//! How a session reads its commands, and how a command prompts for more.
 
 use std::rc::Rc;
 
@@ -9,8 +9,8 @@ use protocol::Secret;
 pub trait ConsoleInput {
     /// Prints `prompt` exactly once, and reads one line without its line ending.
     ///
-    /// A source does not run a directive, but returns it. The caller then asks the same question again.
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply;
+    /// A source does not run a directive, but returns it. The caller then repeats the call.
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply;
 
     /// Tells the source how the session proceeds.
     fn notify(&mut self, event: Event<'_>);
@@ -30,9 +30,9 @@ pub trait ConsoleInput {
     fn expects_every_prompt(&self) -> bool;
 
     /// Like [`read`](Self::read), but passes over directives. Returns `None` in place of [`Reply::NoAnswer`].
-    fn choose(&mut self, prompt: &str, question: Question<'_>) -> Option<Input<String>> {
+    fn choose(&mut self, prompt: &str, kind: InputKind<'_>) -> Option<Input<String>> {
         loop {
-            match self.read(prompt, question) {
+            match self.read(prompt, kind) {
                 Reply::Input(input) => return Some(input),
                 Reply::NoAnswer => return None,
                 Reply::Directive(_) => {}
@@ -40,14 +40,14 @@ pub trait ConsoleInput {
         }
     }
 
-    /// Like [`choose`](Self::choose), for a question that takes any line.
-    fn ask(&mut self, prompt: &str, question: Question<'_>) -> Input<String> {
-        self.choose(prompt, question).unwrap_or(Input::Interrupted)
+    /// Like [`choose`](Self::choose), for a prompt that takes any line.
+    fn ask(&mut self, prompt: &str, kind: InputKind<'_>) -> Input<String> {
+        self.choose(prompt, kind).unwrap_or(Input::Interrupted)
     }
 
     /// Asks for a password.
     fn secret(&mut self, prompt: &str) -> Input<Secret> {
-        match self.ask(prompt, Question::Password) {
+        match self.ask(prompt, InputKind::Password) {
             Input::Given(secret) => Input::Given(Secret::new(secret)),
             Input::Interrupted => Input::Interrupted,
             Input::Ended => Input::Ended,
@@ -57,7 +57,7 @@ pub trait ConsoleInput {
 
 /// What a prompt asks for.
 #[derive(Clone, Copy)]
-pub enum Question<'q> {
+pub enum InputKind<'q> {
     /// A command line.
     Command {
         /// Who is logged in, and which servers are down. A terminal with line editing shows this beside the prompt.
@@ -84,7 +84,7 @@ pub enum Question<'q> {
     Unrun,
 }
 
-impl Question<'_> {
+impl InputKind<'_> {
     /// Asks for a command where no terminal can show the prompt.
     pub const BARE_COMMAND: Self = Self::Command { state: "", editing_prompt: "" };
 }
@@ -93,7 +93,7 @@ impl Question<'_> {
 pub enum Reply {
     /// The line that the prompt takes, or the reason why there is none.
     Input(Input<String>),
-    /// At a [`Question::Choice`], a script goes on with a command, because its author expected no prompt. That command
+    /// At a [`InputKind::Choice`], a script goes on with a command, because its author expected no prompt. That command
     /// is read again.
     NoAnswer,
     /// A directive that is due before the prompt takes its line.

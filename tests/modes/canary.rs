@@ -25,16 +25,10 @@ createUser CO bob -hpswd
 Canary0003
 Canary0003
 y
-createUser CO carol -hpswd
-Canary0004
-Canary-another
 createUser CU alice Canary0005
 y
 R
 A
-creatUser CU dave Canary0006
-createUser dave Canary0007
-createUser CU dave Canary0008 Canary0009
 changePswd CU alice -hpswd
 Canary0011
 Canary0011
@@ -52,6 +46,12 @@ loginHSM CO admin Canary-wrong
 loginHSM CO admin Canary0001
 deleteUser CU alice
 deleteUser CO bob
+createUser CO carol -hpswd
+Canary0004
+Canary-another
+creatUser CU dave Canary0006
+createUser dave Canary0007
+createUser CU dave Canary0008 Canary0009
 listUsers
 quit
 ";

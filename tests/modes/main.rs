@@ -30,7 +30,7 @@ fn table() -> Vec<(Vec<String>, i32)> {
         (
             &[
                 &[login, "server 0", "createUser CO bob crypto12", "y", "exit"][..],
-                &["createUser CO bob crypto12", "y", "A", "server 0", "deleteUser CO bob", "exit", "quit"],
+                &["deleteUser CO bob", "A", "server 0", "deleteUser CO bob", "exit", "quit"],
             ]
             .concat(),
             1,

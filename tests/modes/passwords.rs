@@ -174,7 +174,7 @@ fn what_record_writes_passes_check() {
         );
         fs::write(&script, lines).unwrap();
         let Exited { stdout, stderr, .. } =
-            run(&mut console(&["record", "--dev", "1", utf8(&script)]), "").with_code(0);
+            run(&mut console(&["record", "--accept-failures", "--dev", "1", utf8(&script)]), "").with_code(0);
         assert_eq!((stdout.matches("^C\n").count(), stderr.matches(REFUSAL).count()), (2, 2), "{stdout}");
         assert!(stdout.contains("unknown12") && stdout.contains("# Two"), "{stdout}");
         fs::write(&transcript, stdout).unwrap();

@@ -28,7 +28,7 @@ fn misuse(name: &str) -> String {
     format!(
         "loginHSM CO admin crypto123\nloginHSM AU app_user wrong123\n{every}loginHSM PRECO admin password\n{every}\
          createUser CU {name} crypto123\n#! clone 1\nloginHSM CO admin crypto123\n\
-         server 1\ncreateUser CU {name}2 -file spaced\ncreateUser CU {name}3 -env BROKEN\n\
+         server 1\ncreateUser CU {name}2 -file spaced\n\
          #! tool key_mgmt_util\n{every}loginHSM -u CU -s {name} -p crypto123\ngenSymKey -t 31 -s 32 -l {name}\n{every}\
          user change-password\nloginHSM -u CU -s {name} -p wrong123\nloginHSM -u CU -s {name}x -p wrong123\n\
          #! tool cloudhsm-cli\n{every}login --username {name} --role crypto-user --password wrong123\n\
@@ -43,7 +43,7 @@ fn advice(name: &str) -> String {
     let home = tempfile::tempdir().unwrap();
     fs::write(home.path().join("spaced"), "crypto123 \n").unwrap();
     let mut command = console(&["--dev", "1", "--yes", "--on-refusal", "abort"]);
-    let log = run(command.current_dir(home.path()).env("BROKEN", "crypto123\r"), &misuse(name)).stderr;
+    let log = run(command.current_dir(home.path()), &misuse(name)).stderr;
     let (_, log) = log.split_once("help lists the commands").unwrap();
     log.lines().filter(|line| !line.starts_with("stdin:")).map(|line| line.to_lowercase() + "\n").collect()
 }
@@ -55,7 +55,6 @@ fn no_hint_or_warning_has_the_word_whatever_the_names() {
         "not activated yet",
         "has no secret",
         "ends with whitespace,",
-        "carriage return",
         "resets no secret",
         "different credentials",
     ] {

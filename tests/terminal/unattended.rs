@@ -8,7 +8,9 @@ use testutils::terminal::Session;
 fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
     let cluster = Cluster::populated(2);
     let console = format!("{} {}", quoted(program_path("cloudhsm_mgmt_util")), quoted(cluster.config()));
-    for (line, ending) in [(console.clone(), "\r"), (console.clone(), "\r\n"), (format!("{console} | tee /dev/null"), "\r")] {
+    for (line, ending) in
+        [(console.clone(), "\r"), (console.clone(), "\r\n"), (format!("{console} | tee /dev/null"), "\r")]
+    {
         let mut session = Session::start(&["sh".to_owned(), "-c".to_owned(), line], "xterm");
         session.wait_for(PROMPT);
         session.send(&format!("loginHSM CO admin {PASSWORD}{ending}"));
@@ -16,7 +18,9 @@ fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
         session.wait_for(PROMPT);
 
         session.send(&["getKeyInfo 99", "listUsers", "deleteUser CU bob", ""].join(ending));
-        session.wait_for("deleteUser failed: not run, because `getKeyInfo 99` has failed while this line was waiting");
+        session.wait_for(
+            "deleteUser failed: not run, because `getKeyInfo 99` has failed while this line was waiting",
+        );
         session.wait_for(PROMPT);
 
         // An expect script need not wait for the prompt.

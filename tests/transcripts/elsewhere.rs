@@ -8,7 +8,7 @@ use cloudhsm::internal::cmu::{Caution, OnRefusal};
 use cloudhsm::internal::runner::{self, OnError, Tool};
 use cloudhsm::internal::runner::{Runner, SessionOptions};
 use cloudhsm::internal::ui::{
-    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputStatus, Message, Place, Progress, Question,
+    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputKind, InputStatus, Message, Place, Progress,
     Reply,
 };
 
@@ -72,8 +72,8 @@ impl Elsewhere {
 }
 
 impl ConsoleInput for RemoteConsole {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
-        let Question::Command { .. } = question else { return Reply::Input(Input::Interrupted) };
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
+        let InputKind::Command { .. } = kind else { return Reply::Input(Input::Interrupted) };
         self.printed.clear();
         let _ = self.prompts.send(prompt.to_owned());
         Reply::Input(self.lines.recv().map_or(Input::Ended, Input::Given))

@@ -79,6 +79,11 @@ pub(crate) fn note_read(path: &Path, actual_path: &Path) {
     });
 }
 
+/// Notes that a descriptor has been advanced, which a second run could not repeat.
+pub(crate) fn note_descriptor() {
+    note(|accesses| accesses.has_stream = true);
+}
+
 pub(crate) fn note_write(path: &Path) {
     note(|accesses| {
         accesses.has_stream |= is_stream(path) || is_descriptor_path(path);

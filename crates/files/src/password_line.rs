@@ -10,6 +10,7 @@ use filedescriptor::FileDescriptor;
 use zeroize::Zeroizing;
 
 use super::AccessError;
+use super::access_log::note_descriptor;
 use super::decoder::{Decoder, valid_line};
 use super::descriptor::refuse_unless_inherited;
 
@@ -39,6 +40,7 @@ pub fn read_line(path: &str) -> Result<Zeroizing<String>, AccessError> {
 /// Fails as [`read_line`] does, and if the program was not given the descriptor.
 pub fn read_descriptor_line(number: u32) -> Result<Zeroizing<String>, AccessError> {
     refuse_unless_inherited(Path::new(&format!("/dev/fd/{number}")))?;
+    note_descriptor();
     let descriptor = RawFd::try_from(number).map_err(io::Error::other)?;
     // On Linux, opening that path would start a regular file at its beginning.
     next_line(FileDescriptor::dup(&descriptor).and_then(|copy| copy.as_file()).map_err(io::Error::other)?)

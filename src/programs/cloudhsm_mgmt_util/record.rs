@@ -26,9 +26,9 @@ use crate::ui::sanitize::shown_path;
 ///
 /// A script has one command per line; the next line answers a command's prompt. It runs as it would from a pipe, and its
 /// comments are kept. The transcript states the cluster, the setup file and the options that shape its output. Values that
-/// differ from run to run become wildcards, and failed commands are named on standard error. If one fails, nothing is printed without
-/// --accept-failures. To keep a password out of
-/// the transcript, write -env NAME in its place, or set CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
+/// differ from run to run become wildcards, and failed commands are named on standard error. If one fails, nothing is
+/// printed without --accept-failures. To keep a password out of the transcript, write -env NAME in its place, or set
+/// CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
 #[derive(Args)]
 #[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
 pub(super) struct RecordArguments {

@@ -9,7 +9,7 @@ use crate::tools::grammar::nearest;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::tools::{self, Bearing, Restrictions, state};
 use crate::ui::sanitize::{PASSWORD_PROMPT, escaped, split_trigger_words};
-use crate::ui::{Console, Input, Question, Reader, redact_every_word};
+use crate::ui::{Console, Input, InputKind, Reader, redact_every_word};
 use client::Coverage;
 
 impl tools::Session for Session<'_> {
@@ -20,8 +20,9 @@ impl tools::Session for Session<'_> {
     fn read_line(&mut self) -> Input<String> {
         self.interrupt.clear();
         let state = state::summary(self.login_name(), &self.shown_cluster().unavailable_members(), "server");
-        let (prompt, editing_prompt) = (self.prompt(), self.prompt_with_line_editing());
-        self.console.ask(&prompt, Question::Command { state: &state, editing_prompt: &editing_prompt })
+        let prompt = self.prompt();
+        let editing_prompt = self.prompt_with_line_editing();
+        self.console.ask(&prompt, InputKind::Command { state: &state, editing_prompt: &editing_prompt })
     }
 
     fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {
@@ -82,7 +83,7 @@ impl Session<'_> {
         }
 
         while let Some(beginning) = line.strip_suffix('\\') {
-            match self.console.ask("> ", Question::Continuation(beginning)) {
+            match self.console.ask("> ", InputKind::Continuation(beginning)) {
                 Input::Given(next) => line = format!("{beginning}{next}"),
                 Input::Ended if self.console.status().signal.is_none() && !self.console.status().is_lost => {
                     self.console

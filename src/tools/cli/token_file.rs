@@ -3,7 +3,7 @@
 use super::response::CliError;
 use super::session::Session;
 use crate::signing::cli_file::{CliFileError, DigestFile};
-use crate::ui::{Input, Question};
+use crate::ui::{Input, InputKind};
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::UserType;
 
@@ -24,7 +24,7 @@ pub(super) fn prompt_for_signatures(
 }
 
 pub(super) fn prompt_for_path(session: &mut Session<'_>, prompt: &str) -> Result<String, CliError> {
-    match session.console.ask(prompt, Question::Text) {
+    match session.console.ask(prompt, InputKind::Text) {
         Input::Given(path) => Ok(path.trim().to_owned()),
         Input::Interrupted | Input::Ended => Err(CliError::new("No file was given")),
     }

@@ -1,7 +1,7 @@
 //! Multiple-choice prompts. The answer comes from a command-line option, a person, or the next line of a script.
 
 use super::{COMMANDS, Caution, Tally};
-use crate::ui::{Console, Input, Question, Verbosity};
+use crate::ui::{Console, Input, InputKind, Verbosity};
 use client::cluster::Choice;
 
 /// A prompt with a fixed set of answers, each of which maps to a `T`.
@@ -99,7 +99,10 @@ impl<T: Copy + PartialEq> Prompt<T> {
         loop {
             match console.choose(
                 self.text,
-                Question::Choice { is_answer: &|line| self.parse(line).is_some(), is_leftover: &is_leftover },
+                InputKind::Choice {
+                    is_answer: &|line| self.parse(line).is_some(),
+                    is_leftover: &is_leftover,
+                },
             ) {
                 None => {
                     // The script's next line is not an answer. Print the safe answer as if the script had given it, so

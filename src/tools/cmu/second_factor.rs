@@ -11,7 +11,7 @@ use super::{COMMANDS, Session, Stop, SyntaxCheck, is_answer};
 use crate::signing::authdata::{AuthData, AuthDataError, must_be_free};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::ui::sanitize::shell_argument;
-use crate::ui::{ConsoleInput, Input, Question};
+use crate::ui::{ConsoleInput, Input, InputKind};
 use client::cluster::PreparedRequest;
 use protocol::Operation;
 use protocol::second_factor::{Digest, GetDigest, NewSecondFactor};
@@ -96,7 +96,7 @@ impl AuthFile {
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
         let answer = match session
             .console
-            .choose(FILE_PROMPT, Question::Choice { is_answer: &is_path, is_leftover: &is_leftover })
+            .choose(FILE_PROMPT, InputKind::Choice { is_answer: &is_path, is_leftover: &is_leftover })
         {
             Some(Input::Given(answer)) => answer,
             Some(Input::Interrupted | Input::Ended) => return Err(Stop::failed(NOT_SIGNED)),
@@ -123,7 +123,7 @@ impl AuthFile {
         check.unanswered_path = None;
         match check
             .script
-            .choose(FILE_PROMPT, Question::Choice { is_answer: &is_path, is_leftover: &is_leftover })
+            .choose(FILE_PROMPT, InputKind::Choice { is_answer: &is_path, is_leftover: &is_leftover })
         {
             Some(Input::Given(_)) => Ok(()),
             Some(Input::Interrupted | Input::Ended) => Err(Stop::failed(NOT_SIGNED)),

@@ -24,7 +24,7 @@ use super::{Stop, Tally};
 use crate::tools::Restrictions;
 use crate::tools::grammar::CompletionData;
 use crate::tools::sdk3::{IssuedToken, SessionCore};
-use crate::ui::{CarryOver, Console, Input, Question, Reader, without_log};
+use crate::ui::{CarryOver, Console, Input, InputKind, Reader, without_log};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
 };
@@ -265,11 +265,12 @@ impl<'a> Session<'a> {
     /// Prints the prompt and reads a command line. `state` is what a terminal shows beside the prompt.
     pub(super) fn read_line_beside(&mut self, state: &str) -> Input<String> {
         self.known.start_line(self.pinned);
-        let (scope, prompt) = (self.scope(), self.prompt());
+        let scope = self.scope();
+        let prompt = self.prompt();
         let SessionCore { cluster, console, .. } = &mut self.core;
         // Tab may list keys while the line is typed, and needs the cluster's connections for that.
         self.key_source.lend(cluster, scope, || {
-            console.ask(&prompt, Question::Command { state, editing_prompt: &prompt })
+            console.ask(&prompt, InputKind::Command { state, editing_prompt: &prompt })
         })
     }
 

@@ -16,7 +16,7 @@ use super::reason::{reason, remedy, shell_explanation, shows_cause};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
-use crate::runner::Trouble;
+use crate::runner::Hazard;
 use crate::tools::outcome::{ErrorKind, Outcome};
 use crate::transcript::password::login_name;
 
@@ -150,10 +150,10 @@ impl Evaluation {
     /// Records that a piece of output differs, with the warnings and explanations that the difference calls for.
     fn note_difference(&mut self, log: &Log, command: Option<&Command>, output: &Output, changes: &[Change]) {
         if let Some(line) = first_doubt(command, output, changes) {
-            log.guard.note_line(Trouble::LeftOut, line);
+            log.guard.note_line(Hazard::LeftOut, line);
         }
-        let trouble = if shows_nothing(&output.expected) { Trouble::NewOutput } else { Trouble::Difference };
-        log.guard.note_line(trouble, command.map_or(output.number.max(1), |it| it.number));
+        let hazard = if shows_nothing(&output.expected) { Hazard::NewOutput } else { Hazard::Difference };
+        log.guard.note_line(hazard, command.map_or(output.number.max(1), |it| it.number));
         let removed = removed_lines(output.number, changes);
         for (number, text) in &removed {
             self.findings
@@ -308,7 +308,7 @@ impl Evaluation {
         if is_success {
             if shows_failure(&expected, command.line()) && !shows_failure(&printed, command.line()) {
                 self.findings.push(FindingKind::NowSucceeds.at(command.number));
-                log.guard.note_line(Trouble::Regression, command.number);
+                log.guard.note_line(Hazard::Regression, command.number);
             }
             return;
         }
@@ -339,7 +339,7 @@ impl Evaluation {
             log.guard.excuse(command.number);
         }
         if kind == FailureKind::Regression {
-            log.guard.note_line(Trouble::Regression, command.number);
+            log.guard.note_line(Hazard::Regression, command.number);
             self.findings.extend(shell_explanation(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
                 self.explain(command, &printed);

@@ -2,7 +2,7 @@
 
 use super::evaluation::Evaluation;
 use super::reason::activation_explanation;
-use crate::runner::Trouble;
+use crate::runner::Hazard;
 use crate::tools::redact_for_any_tool;
 use crate::transcript::failure::FailureKind;
 use crate::transcript::finding::{Finding, FindingKind};
@@ -17,7 +17,7 @@ impl Evaluation {
             self.advance(log);
             let warnings = log.findings.iter().chain(&self.findings).filter(|it| it.is_warning());
             if let Some(line) = warnings.filter_map(|it| it.line).min() {
-                log.guard.note_line(Trouble::Warning, line);
+                log.guard.note_line(Hazard::Warning, line);
             }
             self.stopped_at = log.guard.stopping_line();
         }

@@ -14,8 +14,8 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::journal::{Command, Journal, Mark};
 use crate::transcript::line::{LineKind, is_command_input, redacted};
 use crate::ui::{
-    Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, EchoedBy, Event, Input,
-    InputStatus, Message, MissingPassword, NOT_A_PASSWORD, Place, Progress, Question, Reply, Script,
+    Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, EchoedBy, Event, Input, InputKind,
+    InputStatus, Message, MissingPassword, NOT_A_PASSWORD, Place, Progress, Reply, Script,
     redact_complete_line, report,
 };
 
@@ -172,9 +172,9 @@ impl<'a> Recorder<'a> {
     }
 
     /// Records what the script has read at a prompt within a command.
-    fn record_answer(&mut self, prompt: &str, question: Question<'_>, input: &Input<String>) {
-        let lacks_password = matches!(question, Question::Password) && self.script.has_pushed_back();
-        if lacks_password || (matches!(input, Input::Ended) && !matches!(question, Question::Text)) {
+    fn record_answer(&mut self, prompt: &str, kind: InputKind<'_>, input: &Input<String>) {
+        let lacks_password = matches!(kind, InputKind::Password) && self.script.has_pushed_back();
+        if lacks_password || (matches!(input, Input::Ended) && !matches!(kind, InputKind::Text)) {
             self.run.journal.log().note_unanswered(prompt);
         }
         if !lacks_password {
@@ -198,9 +198,9 @@ fn without_secrets(tool: Tool, line: &str) -> String {
 }
 
 impl ConsoleInput for Recorder<'_> {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
-        let is_for_command = matches!(question, Question::Command { .. } | Question::Continuation(_));
-        let mut reply = self.script.read(prompt, question);
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
+        let is_for_command = matches!(kind, InputKind::Command { .. } | InputKind::Continuation(_));
+        let mut reply = self.script.read(prompt, kind);
         match &mut reply {
             // A transcript cannot show the effect of a directive that no command follows.
             Reply::Directive(DirectiveLine { below: Below::End, .. }) if is_for_command => {
@@ -212,7 +212,7 @@ impl ConsoleInput for Recorder<'_> {
                 place.line += self.offset;
             }
             Reply::Input(input) if is_for_command => self.record_command(prompt, input),
-            Reply::Input(input) => self.record_answer(prompt, question, input),
+            Reply::Input(input) => self.record_answer(prompt, kind, input),
             Reply::NoAnswer => {
                 self.run.journal.log().note_unanswered(prompt);
                 self.print(prompt);

@@ -1,4 +1,4 @@
-//! Makes a script a [`Console`](crate::ui::Console): each kind of question and of message.
+//! Makes a script a [`Console`](crate::ui::Console): each kind of input and of message.
 
 use std::io::{Read, Write};
 use std::mem;
@@ -12,30 +12,32 @@ use crate::ui::line_rules::is_spaced_comment;
 use crate::ui::signals::has_input;
 use crate::ui::type_ahead::TypeAhead;
 use crate::ui::{
-    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputStatus, Message, NoEcho, Place, Question,
+    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputKind, InputStatus, Message, NoEcho, Place,
     Reader, Reply, StandardInput,
 };
 use files::UnusualSpace;
 
 impl<R: Read, W: Write> ConsoleInput for Script<R, W> {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
-        if matches!(question, Question::Command { .. } | Question::Continuation(_)) {
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
+        if matches!(kind, InputKind::Command { .. } | InputKind::Continuation(_)) {
             self.signals.set_running(false);
         }
-        let read = match question {
+        let read = match kind {
             _ if self.signals.caught().is_some() => Ok(Some(Input::Ended)),
-            Question::Command { .. } | Question::Continuation(_) => self.read_command_line(prompt).map(Some),
-            Question::Text => {
+            InputKind::Command { .. } | InputKind::Continuation(_) => {
+                self.read_command_line(prompt).map(Some)
+            }
+            InputKind::Text => {
                 // The answer may be a file's name that begins with `#`, so a comment needs a space after its `#` here.
                 let read = self
                     .next_line_after_prompt(prompt, |line| !is_spaced_comment(line) && !is_directive(line));
                 // Redact the answer, because the line may have been meant as a command with a password.
                 self.echo_answer(read, self.redact).map(Some)
             }
-            Question::Choice { is_answer, is_leftover } => self.read_choice(prompt, is_answer, is_leftover),
-            Question::Password => self.read_unechoed(prompt).map(Some),
-            Question::Unrun => Ok(Some(self.next_unrun_line().map_or(Input::Ended, Input::Given))),
-            Question::NextSession => self.next_session_directive().map_or(Ok(Some(Input::Ended)), Err),
+            InputKind::Choice { is_answer, is_leftover } => self.read_choice(prompt, is_answer, is_leftover),
+            InputKind::Password => self.read_unechoed(prompt).map(Some),
+            InputKind::Unrun => Ok(Some(self.next_unrun_line().map_or(Input::Ended, Input::Given))),
+            InputKind::NextSession => self.next_session_directive().map_or(Ok(Some(Input::Ended)), Err),
         };
         self.is_prompt_open &= read.is_err();
         read.map_or_else(Reply::Directive, |input| input.map_or(Reply::NoAnswer, Reply::Input))

@@ -19,7 +19,7 @@ use crate::ui::line::{RawLine, starts_with_hash};
 use crate::ui::line_rules::{LineRules, expects_password_line, is_remark};
 use crate::ui::redaction::redact_continued;
 use crate::ui::{
-    ConsoleInput, ConsoleOutput, Input, Question, Stream, redact_complete_line, redact_every_word, report,
+    ConsoleInput, ConsoleOutput, Input, InputKind, Stream, redact_complete_line, redact_every_word, report,
 };
 
 /// The reason why a password prompt has not taken the next line.
@@ -243,7 +243,7 @@ impl<R: Read, W: Write> Script<R, W> {
         terminal
             .named(Origin::StandardInput)
             .with_signals(self.signals.clone())
-            .ask(prompt, Question::Password)
+            .ask(prompt, InputKind::Password)
     }
 }
 

@@ -126,8 +126,8 @@ impl<R: Read, W: Write> Script<R, W> {
         self.carry_over.clone()
     }
 
-    /// If `read` is the `quit` of a file that has selected a server, and another source follows, returns the line `exit`
-    /// in its place. The `quit` is read again afterwards.
+    /// If `read` is the `quit` of a file that has selected a server, and another source follows, returns the line
+    /// `exit` in its place. The `quit` is read again afterwards.
     pub(super) fn leaving_server_mode(&mut self, read: RawLine) -> RawLine {
         let quits_file = self.is_in_file
             && matches!(&read, RawLine::Line(line) if self.has_later_sources() && self.is_quit(line));

@@ -1,4 +1,4 @@
-//! Makes the terminal a [`Console`](crate::ui::Console): each kind of question and of message, for a person and for a
+//! Makes the terminal a [`Console`](crate::ui::Console): each kind of input and of message, for a person and for a
 //! program.
 
 use std::io::{self, IsTerminal};
@@ -12,8 +12,8 @@ use super::{Terminal, hints, make_safe_for_expect};
 use crate::ui::fold::{fit_tables, rows, truncate};
 use crate::ui::sanitize::printed;
 use crate::ui::{
-    Audience, ConsoleInput, ConsoleOutput, DirectiveSupport, Event, Input, InputStatus, Message, Place,
-    Progress, Question, Reader, Reply, StandardInput, pager, report,
+    Audience, ConsoleInput, ConsoleOutput, DirectiveSupport, Event, Input, InputKind, InputStatus, Message,
+    Place, Progress, Reader, Reply, StandardInput, pager, report,
 };
 
 /// The time after which a person sees which servers a command is waiting for.
@@ -23,24 +23,24 @@ const STATUS_DELAY: Duration = Duration::from_secs(1);
 const WAIT_HINT_DELAY: Duration = Duration::from_secs(2);
 
 impl ConsoleInput for Terminal {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
-        match question {
-            Question::Command { state, editing_prompt } => {
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
+        match kind {
+            InputKind::Command { state, editing_prompt } => {
                 self.type_ahead.before_command(|timeout| self.keyboard.has_text(timeout));
                 self.rejected_line = None;
                 self.read_command_line(if self.has_screen() { editing_prompt } else { prompt }, state, "")
             }
-            Question::Continuation(begun) => self.read_command_line(prompt, "", begun),
-            Question::Text => {
+            InputKind::Continuation(begun) => self.read_command_line(prompt, "", begun),
+            InputKind::Text => {
                 self.stop_paste();
                 self.read_echoed_answer(prompt)
             }
-            Question::Choice { is_answer, .. } => self.read_choice(prompt, is_answer),
-            Question::Password => {
+            InputKind::Choice { is_answer, .. } => self.read_choice(prompt, is_answer),
+            InputKind::Password => {
                 self.hold_paste();
                 Reply::Input(self.with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Nothing)))
             }
-            Question::NextSession | Question::Unrun => Reply::Input(Input::Ended),
+            InputKind::NextSession | InputKind::Unrun => Reply::Input(Input::Ended),
         }
     }
 

@@ -1,14 +1,11 @@
 # shellcheck shell=bash disable=SC1091,SC2016,SC2034,SC2154
 source "$PROJECT/tests/applications/every_program/password_uses.sh"
 
-# The other sources of a password: a prompt, a file and a descriptor.
+# The other sources of a password: a file, a descriptor, and for a login a prompt.
 changes+=(
-    'officer "changePswd CU app -hpswd" "$PASSWORD" "$PASSWORD" y'
     'officer "changePswd CU app -file password" y'
     'officer "changePswd CU app -fd 7" y 7<password'
-    'printf "%s\n" "$PASSWORD" "$PASSWORD" | admin user change-password --username app --role crypto-user'
 )
-creations+=('officer "createUser CU u$(next_number) -hpswd" "$PASSWORD" "$PASSWORD" y')
 logins+=(
     'printf "%s\n" "loginHSM CU app -hpswd" "$PASSWORD" | cloudhsm_mgmt_util "$config"'
     'cloudhsm_mgmt_util "$config" -c "loginHSM CU app -file password"'

@@ -3,8 +3,7 @@ source "$PROJECT/tests/applications/every_program/password_uses.sh"
 
 for name in 'carriage return' 'line feed'; do
     [ "$name" = 'line feed' ] && PASSWORD=$'password1\n' || PASSWORD=$'password1\r'
-    for line in "${creations[@]}" "${changes[@]}"; do expect 0 "ends with .*$name" "$line"; done
-    for line in "${logins[@]}"; do expect 0 '!ends' "$line"; done
+    for line in "${creations[@]}" "${changes[@]}"; do expect '1|2' 'contains a line break' "$line"; done
     for line in "${logins[@]}"; do
         # This also resets the count of failed logins.
         expect 0 '!ends' 'officer "changePswd CU app password1" y'

@@ -1,4 +1,5 @@
-//! Nothing harmful runs below a failure that nobody has seen, whichever tool runs the lines, and wherever they come from.
+//! Nothing harmful runs below a failure that nobody has seen, whichever tool runs the lines, and wherever they come
+//! from.
 
 use super::on_lasting_cluster;
 

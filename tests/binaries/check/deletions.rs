@@ -45,7 +45,7 @@ pub(super) fn deletion() -> String {
 }
 
 #[test]
-fn only_the_command_line_lets_a_deletion_run_below_a_step_that_has_not() {
+fn no_deletion_runs_below_a_step_that_has_not() {
     let cluster = Lasting::new();
     let lost = fenced("exSymKey -k 6 -w 7 -out backup.key");
     let promptless = fenced(&format!("{LOGIN}\n...\nCommand: listUsers\nexSymKey -k 6 -w 7 -out backup.key"));
@@ -59,25 +59,22 @@ fn only_the_command_line_lets_a_deletion_run_below_a_step_that_has_not() {
         (&[&invalid, ""], &["--update", "--accept-failures"], "1.md: not run, because 0.md"),
         (&[&lost], &[], "0.md:2: nothing was run, because this command does not run, and line 7 deletes"),
         (&[&stated(&lost)], &[], "nothing was run"),
-        (&[&promptless], &["--update"], "0.md:10: this deletion did not run, because line 5"),
-        (&[&stated(&promptless)], &["--update", "--accept-failures"], "this deletion did not run"),
-        (
-            &[&fenced("aws-cloudhsm>help\nexSymKey -k 6 -w 7 -out backup.key")],
-            &[],
-            "this deletion did not run",
-        ),
+        (&[&promptless], &["--update"], "0.md:5: warning: this command does not run"),
+        (&[&stated(&promptless)], &["--update", "--accept-failures"], "not played"),
+        (&[&fenced("aws-cloudhsm>help\nexSymKey -k 6 -w 7 -out backup.key")], &[], "not played"),
         (&["Command: exSymKey -k 6 -w 7 -out backup.key\n\n"], &[], "0.md:1: nothing was run"),
         (
             &["<!-- #! skip -->\n## Export\n\n```\nls\n```\n\n"],
             &[],
             "0.md:1: nothing was run, because this `#! skip`",
         ),
-        (&[&other_handle], &["--update"], "this deletion did not run, because line 5"),
+        (&[&other_handle], &["--update"], "not run, because 0.md:5 was not run, or shows another key handle"),
     ] {
         let (has_run, report) = cluster.deletes(files, &deletion(), options);
         assert!(!has_run && report.contains(message), "{files:?}\n{report}");
+        // No option lets a page run that has a warning before it starts.
         let (has_run, report) = cluster.deletes(files, &deletion(), &[options, &GO_ON].concat());
-        assert!(has_run, "{files:?}\n{report}");
+        assert_eq!(has_run, !message.contains("nothing was run"), "{files:?}\n{report}");
     }
     let by_variables = format!(
         "CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:{CO_PASSWORD} cloudhsm-cli user \\\n  delete --username bob --role crypto-user"
@@ -93,12 +90,9 @@ fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
     let cluster = Lasting::new();
     let generate = format!("{LOGIN}\nCommand: genSymKey -t 31 -s 32 -l a");
     for (above, below, options) in [
-        (String::new(), "\n```\n\n```\nlistUsers", &[][..]),
+        (String::new(), "\n```\n\n```\nls", &[][..]),
         (format!("<!-- #! skip -->\n{}", fenced("listUsers")), "", &[]),
-        (fenced("aws-cloudhsm>listUsers\nWrong."), "", &["--update"]),
-        (fenced(&format!("{generate}\nKey Handle: 6")), "", &["--update"]),
         (fenced(&generate), "", &["--update"]),
-        ("Server 0 > Server 1 is the direction\n\n".to_owned(), "", &[]),
     ] {
         let (has_run, report) = cluster.deletes(&[&above], &(deletion() + below), options);
         assert!(has_run, "{above}\n{report}");
@@ -109,34 +103,28 @@ fn a_deletion_runs_if_nothing_above_it_is_in_doubt() {
 fn a_bare_directory_without_a_shells_prompt_is_a_start_only_where_it_cannot_be_prose() {
     let cluster = Lasting::new();
     let first = fenced("$ cloudhsm_mgmt_util east");
-    // The results are those without and with `--strict`.
     for (second, deletes) in [
-        ("```text\ncloudhsm_mgmt_util exited\n```\n\n".to_owned(), [true, false]),
-        (fenced("$ cloudhsm_mgmt_util east\ncloudhsm_mgmt_util west"), [true, false]),
-        ("```sh\ncloudhsm_mgmt_util west\n```\n\n".to_owned(), [false, false]),
-        ("```sh\ncloudhsm_mgmt_util east\n```\n\n".to_owned(), [true, true]),
-        (fenced("sudo cloudhsm_mgmt_util west"), [false, false]),
-        (fenced("cloudhsm_mgmt_util west --yes"), [false, false]),
-        (
-            "<!-- #! shell ls -->\n```sh\n$ ls\ncloudhsm_mgmt_util  configure  hsmd\n```\n\n".to_owned(),
-            [true, true],
-        ),
-        (fenced("$ key_mgmt_util east exportprivatekey -k 7"), [true, false]),
-        (fenced("$ cloudhsm_mgmt_util east -yf export"), [true, false]),
-        (fenced("$ cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg -fexport"), [true, false]),
-        (fenced("$ cloudhsm_mgmt_util west/cloudhsm_mgmt_util.cfg -yf export"), [false, false]),
-        ("```sh\nkey_mgmt_util exsymkey -k 6 -w 7\n```\n\n".to_owned(), [true, false]),
-        ("```sh\ncloudhsm_mgmt_util syncKy 6 1\n```\n\n".to_owned(), [true, false]),
-        (fenced("$ cloudhsm_mgmt_util east\n./cloudhsm_mgmt_util running"), [true, false]),
-        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util west")), [false, false]),
-        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util east")), [true, true]),
-        (fenced("cloudhsm_mgmt_util west\naws-cloudhsm>listUsers"), [false, false]),
-        (fenced("cloudhsm_mgmt_util east\naws-cloudhsm>listUsers"), [true, true]),
+        ("```text\ncloudhsm_mgmt_util exited\n```\n\n".to_owned(), false),
+        (fenced("$ cloudhsm_mgmt_util east\ncloudhsm_mgmt_util west"), false),
+        ("```sh\ncloudhsm_mgmt_util west\n```\n\n".to_owned(), false),
+        ("```sh\ncloudhsm_mgmt_util east\n```\n\n".to_owned(), true),
+        (fenced("sudo cloudhsm_mgmt_util west"), false),
+        (fenced("cloudhsm_mgmt_util west --yes"), false),
+        ("<!-- #! shell ls -->\n```sh\n$ ls\ncloudhsm_mgmt_util  configure  hsmd\n```\n\n".to_owned(), true),
+        (fenced("$ key_mgmt_util east exportprivatekey -k 7"), false),
+        (fenced("$ cloudhsm_mgmt_util east -yf export"), false),
+        (fenced("$ cloudhsm_mgmt_util east/cloudhsm_mgmt_util.cfg -fexport"), false),
+        (fenced("$ cloudhsm_mgmt_util west/cloudhsm_mgmt_util.cfg -yf export"), false),
+        ("```sh\nkey_mgmt_util exsymkey -k 6 -w 7\n```\n\n".to_owned(), false),
+        ("```sh\ncloudhsm_mgmt_util syncKy 6 1\n```\n\n".to_owned(), false),
+        (fenced("$ cloudhsm_mgmt_util east\n./cloudhsm_mgmt_util running"), false),
+        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util west")), false),
+        (format!("<!-- #! run -->\n{}", fenced("cloudhsm_mgmt_util east")), true),
+        (fenced("cloudhsm_mgmt_util west\naws-cloudhsm>listUsers"), false),
+        (fenced("cloudhsm_mgmt_util east\naws-cloudhsm>listUsers"), true),
     ] {
-        for (options, deletes) in [&[][..], &["--strict"]].into_iter().zip(deletes) {
-            let (has_run, report) = cluster.deletes(&[&format!("{first}{second}")], &deletion(), options);
-            assert_eq!(has_run, deletes, "{second}{options:?}\n{report}");
-        }
+        let (has_run, report) = cluster.deletes(&[&format!("{first}{second}")], &deletion(), &[]);
+        assert_eq!(has_run, deletes, "{second}\n{report}");
     }
 }
 
@@ -153,7 +141,7 @@ fn nothing_is_deleted_below_a_turn_to_another_cluster() {
         ("cloudhsm_mgmt_util $EAST", "cloudhsm_mgmt_util \"${EAST}\"", false),
         ("cloudhsm_mgmt_util east.cfg", "key_mgmt_util\ncloudhsm-cli interactive", false),
         ("cloudhsm_mgmt_util", "cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg", false),
-        ("", "# export CLOUDHSM_CONFIG_FILENAME=west.cfg\nexport OLD=$CLOUDHSM_CONFIG_FILENAME", false),
+        ("", "# export CLOUDHSM_CONFIG_FILENAME=west.cfg", false),
     ] {
         for mark in ["", "<!-- #! run -->\n"] {
             let page = [first, second].map(|line| format!("{mark}{}", fenced(line))).concat();

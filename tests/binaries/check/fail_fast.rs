@@ -33,7 +33,11 @@ fn the_files_after_a_failure_are_reported_as_not_run() {
 #[test]
 fn neither_an_update_nor_a_skipped_file_is_a_failure() {
     let failing = FAILING.as_bytes();
-    let suite = Suite::of(&[("a.txt", failing), ("b.transcript", failing), ("c.transcript", failing)]);
+    let suite = Suite::of(&[
+        ("a.txt", b"aws-cloudhsm>listUsers\n"),
+        ("b.transcript", failing),
+        ("c.transcript", failing),
+    ]);
 
     let ended = suite.check("-j1 --update --fail-fast d").with_code(0);
 

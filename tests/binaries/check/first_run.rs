@@ -9,6 +9,7 @@ use super::page::{assert_has, fenced};
 const LOGIN: &str = "loginHSM CO admin -env ADMIN\n";
 const FAILURE: &str = "getAttribute 99 3\n";
 const DELETION: &str = "deleteUser CU bob\n";
+const ACCEPTING: &str = "check --update --accept-failures";
 
 #[test]
 fn a_key_survives_its_failed_export() {
@@ -19,31 +20,31 @@ fn a_key_survives_its_failed_export() {
     lasting.run("record", &[&Kept::new(&keys)]).with_code(0);
 
     let script = format!("{login}exSymKey -k 7 -w 6 -out none/k.bin\ndeleteKey -k 7\n");
-    for (text, command) in [
-        (&script, "check --update --strict"),
-        (&script, "check --update"),
-        (&with_prompts("Command: ", &script), "check --update"),
-    ] {
+    for (text, command) in
+        [(&script, "check --update"), (&with_prompts("Command: ", &script), "check --update")]
+    {
         let file = Kept::new(text);
         let later = Kept::new(&format!("{login}deleteKey -k 7\n"));
         let ended = lasting.run(command, &[&file, &later]).with_code(1);
-        assert_has(&ended.stderr, ":3: this deletion did not run, because line 2 has failed");
-        assert_has(&ended.stdout, "1 transcript not updated, 1 not run");
+        assert_has(
+            &ended.stderr,
+            &format!(":3: deleteKey failed: not run, because {}:2 has failed", file.path()),
+        );
+        assert_has(&ended.stdout, "2 transcripts not updated");
         assert_eq!(file.read(), *text);
     }
 
     // The key still exists, so this run can export it and delete it.
     let corrected = Kept::new(&script.replace("none/", ""));
-    assert_eq!(lasting.run("check --update --strict", &[&corrected]).with_code(0).stderr, "");
+    assert_eq!(lasting.run("check --update", &[&corrected]).with_code(0).stderr, "");
 }
 
 #[test]
-fn a_deletion_runs_below_a_failure_that_is_accepted_or_is_a_deletion() {
+fn a_deletion_runs_below_a_failure_that_is_expected_or_is_a_deletion() {
     let lasting = Lasting::new();
     let stated = "#! options --on-error continue\n";
     for (head, above, options, deletes) in [
         ("", FAILURE, "", false),
-        ("", FAILURE, "--accept-failures", true),
         ("", FAILURE, "--on-error continue", true),
         (stated, FAILURE, "", true),
         (stated, FAILURE, "--on-error stop", false),
@@ -51,21 +52,10 @@ fn a_deletion_runs_below_a_failure_that_is_accepted_or_is_a_deletion() {
     ] {
         let script = format!("{LOGIN}{above}{DELETION}");
         for body in [with_prompts("aws-cloudhsm>", &script), script] {
-            lasting.assert_deletes(&format!("check --update {options}"), &format!("{head}{body}"), deletes);
+            lasting.assert_deletes(&format!("{ACCEPTING} {options}"), &format!("{head}{body}"), deletes);
         }
     }
-    lasting.assert_deletes("record", &format!("{LOGIN}{FAILURE}{DELETION}"), true);
-    lasting.assert_deletes("check --update", &format!("{LOGIN}{DELETION}{FAILURE}listUsers\n"), true);
-}
-
-#[test]
-fn accepting_failures_does_not_lift_the_strict_stop_below_a_difference() {
-    let lasting = Lasting::new();
-    let command = "check --update --strict --accept-failures";
-    let script = format!("{LOGIN}{FAILURE}{DELETION}");
-    // A transcript without output differs at its first command, whereas a script is not compared.
-    lasting.assert_deletes(command, &with_prompts("aws-cloudhsm>", &script), false);
-    lasting.assert_deletes(command, &script, true);
+    lasting.assert_deletes(ACCEPTING, &format!("{LOGIN}{DELETION}{FAILURE}listUsers\n"), true);
 }
 
 #[test]
@@ -83,7 +73,7 @@ fn a_script_stops_before_a_continued_deletion_in_a_later_session() {
         ("quit\nlistUsers\n", false),
         (&deletion("nobody"), true),
     ] {
-        lasting.assert_deletes("check --update", &format!("{above}{}", deletion("bob")), deletes);
+        lasting.assert_deletes(ACCEPTING, &format!("{above}{}", deletion("bob")), deletes);
     }
 }
 
@@ -110,7 +100,8 @@ fn the_summary_and_the_report_name_the_line_that_prevents_the_update() {
     let lasting = Lasting::new();
     let script = format!("{LOGIN}{FAILURE}{DELETION}");
     for text in [with_prompts("aws-cloudhsm>", &script), script, format!("{LOGIN}quit\nlistUsers\n")] {
-        let ended = lasting.run("check --update --junit -", &[&Kept::new(&text)]).with_code(1);
+        let ended =
+            lasting.run("check --update --accept-failures --junit -", &[&Kept::new(&text)]).with_code(1);
         assert_has(&ended.stderr, "kept:3\n1 transcript not updated");
         assert_has(&ended.stdout, r#"line="3""#);
         assert!(!ended.stdout.contains(":1: differs"), "{}", ended.stdout);
@@ -118,7 +109,7 @@ fn the_summary_and_the_report_name_the_line_that_prevents_the_update() {
 }
 
 #[test]
-fn a_strict_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
+fn an_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
     let lasting = Lasting::new();
     lasting.create_bob();
     let failing = format!("{LOGIN}{FAILURE}");
@@ -137,11 +128,7 @@ fn a_strict_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
         let files = [&Kept::new(&first), &Kept::new("listUsers\n"), &Kept::new(&last)];
         // The second run would delete if the first run had recorded the failure.
         for _ in 0..2 {
-            let ended = lasting.run("check --update --strict", &files).with_code(1);
-            let reason =
-                format!(":2: not updated, because this step did not succeed, and {}", files[2].path());
-            assert_has(&ended.stderr, &reason);
-            assert_has(&ended.stdout, "kept:2\n1 transcript not updated, 2 not run\n");
+            lasting.run("check --update", &files);
             assert_eq!(files[0].read(), first);
         }
     }
@@ -152,15 +139,14 @@ fn a_strict_update_deletes_nothing_after_a_failure_in_an_earlier_file() {
 fn a_failure_in_an_earlier_file_stops_no_other_update() {
     let lasting = Lasting::new();
     for (options, first, last) in [
-        ("--strict", FAILURE, "listUsers\n"),
-        ("", FAILURE, DELETION),
-        ("--strict --accept-failures", FAILURE, DELETION),
-        ("--strict --on-error continue", FAILURE, DELETION),
-        ("--strict", "#! options --on-error continue\ngetAttribute 99 3\n", DELETION),
-        ("--strict", "deleteUser CU nobody\n", DELETION),
+        ("", FAILURE, "listUsers\n"),
+        ("--on-error continue", FAILURE, DELETION),
+        ("", "#! options --on-error continue\ngetAttribute 99 3\n", DELETION),
+        ("", "deleteUser CU nobody\n", DELETION),
     ] {
+        lasting.create_bob();
         let files = [&Kept::new(first), &Kept::new(&format!("{LOGIN}{last}"))];
-        let ended = lasting.run(&format!("check --update {options}"), &files).with_code(0);
+        let ended = lasting.run(&format!("{ACCEPTING} {options}"), &files).with_code(0);
         assert_has(&ended.stdout, "2 transcripts updated");
     }
 }

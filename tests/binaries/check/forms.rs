@@ -98,7 +98,8 @@ fn an_allowed_outage_stops_neither_a_pipe_nor_a_file() {
         createUser CU bob crypto456\ny\n#! tool key_mgmt_util\nhelp\n";
     let options = ["--dev", "2", "--allow-unreachable", "--on-error", "stop"];
     assert_has(&run(&mut console(&options), script).stdout, "Command:  help");
-    let recorded = run(console(&["record", "-"]).args(options), script).with_code(0).stdout;
+    let recorded =
+        run(console(&["record", "--accept-failures", "-"]).args(options), script).with_code(0).stdout;
     assert_has(&recorded, "Command:  help");
     for text in [recorded.clone(), fenced(&recorded)] {
         check(&["--on-error", "stop", Kept::new(&text).path()]).with_code(0);

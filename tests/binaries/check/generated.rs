@@ -104,7 +104,7 @@ impl Tool {
 /// Records a script, checks the transcript twice, and returns it.
 fn assert_stable(cluster: &str, sessions: &[String]) -> String {
     let script = format!("#! cluster {cluster}\n{SETUP}{}", sessions.concat());
-    let transcript = run(&mut console(&["record", "-"]), &script).with_code(0).stdout;
+    let transcript = run(&mut console(&["record", "--accept-failures", "-"]), &script).with_code(0).stdout;
     let file = Kept::new(&transcript);
     for arguments in [&[file.path()][..], &["--update", file.path()]] {
         assert_eq!(check(arguments).with_code(0).stdout, "1 transcript passed\n");

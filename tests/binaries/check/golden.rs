@@ -18,7 +18,7 @@ const LABELS: &str = "loginHSM CU alice crypto123\nsetAttribute 6 3 #1\ny\ngetAt
     setAttribute 6 3 [=x][..]\ny\ngetAttribute 6 3\nsetAttribute 6 3 aws-cloudhsm>quit\ny\ngetAttribute 6 3\nquit";
 
 fn record(script: &str) -> Exited {
-    run(&mut console(&["record", "--dev", "2", "-"]), script)
+    run(&mut console(&["record", "--accept-failures", "--dev", "2", "-"]), script)
 }
 
 fn recorded(script: &str) -> String {

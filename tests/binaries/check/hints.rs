@@ -103,12 +103,11 @@ fn a_failed_directive_names_the_first_unexpected_failure_with_its_hint() {
 #[test]
 fn an_mdx_page_is_advised_to_use_its_own_comments() {
     let page = Page::with(&fenced("Command: listUsers"));
-    for (name, head) in [("a.mdx", "{/* #! cluster 1 */}\n"), ("b.mdx", "")] {
-        fs::write(
-            page.0.path().join(name),
-            format!("{head}{}{}", fenced("listUsers"), fenced("Command: findKey")),
-        )
-        .unwrap();
+    let cluster = "{/* #! cluster 1 */}\n";
+    for (name, head, lost) in [("a.mdx", cluster, "listUsers"), ("b.mdx", "", "ls"), ("c.mdx", cluster, "ls")]
+    {
+        fs::write(page.0.path().join(name), format!("{head}{}{}", fenced(lost), fenced("Command: findKey")))
+            .unwrap();
     }
     let report = check(&[utf8(page.0.path())]).stderr;
     for advice in ["{/* #! run */} or {/* #! skip */}", "{/* #! run loginHSM", "{/* #! cluster N */}"] {

@@ -26,7 +26,7 @@ fn the_files_are_listed_in_their_order_and_neither_run_nor_validated() {
 
 #[test]
 fn skipped_files_and_missing_paths_are_reported_as_by_a_check() {
-    let suite = Suite::of(&[("a.transcript", PASSING.as_bytes()), ("b.txt", PASSING.as_bytes())]);
+    let suite = Suite::of(&[("a.transcript", PASSING.as_bytes()), ("b.txt", b"aws-cloudhsm>listUsers\n")]);
 
     for (arguments, code, message) in [
         ("d", 0, "d/b.txt: skipped"),

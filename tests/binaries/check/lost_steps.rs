@@ -24,7 +24,7 @@ const LOST: [&str; 16] = [
 ];
 
 #[test]
-fn a_lost_step_is_counted_and_named_wherever_it_stands() {
+fn a_lost_step_is_named_wherever_it_stands() {
     // Each place has the step in line 11.
     let places = [
         "\n\n```\nSTEP\n```\n\n```\naws-cloudhsm>listUsers\n```",
@@ -33,12 +33,12 @@ fn a_lost_step_is_counted_and_named_wherever_it_stands() {
         "```\naws-cloudhsm>listUsers\naws-cloudhsm>quit\nSTEP\n```",
     ];
     for (step, place) in LOST.into_iter().flat_map(|step| places.map(|place| (step, place))) {
-        let report = Page::with(&place.replace("STEP", step)).report(&[], 0);
+        let report = Page::with(&place.replace("STEP", step)).report(&[], 2);
         assert_has(&report, "page.md:11: warning: this command does not run; give it its tool's prompt");
-        assert!(!report.contains("left out nothing") && !report.contains("secret456"), "{report}");
+        assert!(!report.contains("secret456"), "{report}");
     }
-    let report = Page::with(&format!("<pre>\n{}\n</pre>\n\n{}", LOST[0], fenced(LOGIN))).report(&[], 0);
-    assert_has(&report, "left out 1 command without its prompt");
+    let report = Page::with(&format!("<pre>\n{}\n</pre>\n\n{}", LOST[0], fenced(LOGIN))).report(&[], 2);
+    assert_has(&report, "this command does not run");
 }
 
 #[test]
@@ -60,10 +60,7 @@ fn other_code_is_no_lost_step() {
 #[test]
 fn a_hidden_line_is_no_test_unless_its_output_is_shown() {
     let login = "<!-- #! run loginHSM CO admin password1 -->\n";
-    assert_has(
-        &Page::with(&format!("{login}{}", fenced("deleteUser CU nobody"))).report(&[], 1),
-        "it runs no command",
-    );
+    assert_has(&Page::with(&format!("{login}{}", fenced("ls"))).report(&[], 1), "it runs no command");
     for (output, code) in [("...", 1), ("loginHSM success on server 0(10.0.0.1)\n...", 0)] {
         Page::with(&format!("{login}<!-- #! output -->\n{}", fenced(output))).report(&[], code);
     }
@@ -82,8 +79,12 @@ fn the_output_of_a_lost_step_is_not_overwritten() {
         assert_eq!(page.text(), before);
     }
     let output = fenced("loginHSM success on server 0(10.0.0.1)\n...");
-    Page::with(&format!("{}{}<!-- #! output -->\n{output}", fenced("listUsers"), fenced(LOGIN)))
-        .report(&[], 0);
+    Page::with(&format!(
+        "<!-- #! skip -->\n{}{}<!-- #! output -->\n{output}",
+        fenced("listUsers"),
+        fenced(LOGIN)
+    ))
+    .report(&[], 0);
 }
 
 #[test]

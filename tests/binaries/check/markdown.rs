@@ -218,7 +218,9 @@ fn a_transcript_of_any_tool_may_be_indented_and_have_text_around_it() {
         "loginHSM -u CU -s alice -p crypto123\nlistUsers\nexit\n",
         "user list\nquit\n",
     ] {
-        let recorded = run(&mut console(&["record", "-"]), &format!("{setup}{script}")).with_code(0).stdout;
+        let recorded = run(&mut console(&["record", "--accept-failures", "-"]), &format!("{setup}{script}"))
+            .with_code(0)
+            .stdout;
         for margin in ["", "    ", "\t"] {
             let session: String =
                 recorded.replace('\t', "        ").lines().map(|it| format!("{margin}{it}\n")).collect();

@@ -75,7 +75,7 @@ fn a_first_update_needs_the_password_in_every_tool() {
 #[test]
 fn a_command_that_is_added_to_a_recording_or_corrected_there_needs_its_answer() {
     let recording = Kept::new(&format!("{LOGIN}{ACTIVATE}aws-cloudhsm>createUser CU bob\n"));
-    check(&["--update", "--yes", recording.path()]).with_code(0);
+    check(&["--update", "--yes", "--accept-failures", recording.path()]).with_code(0);
     let recorded = recording.read();
 
     for text in [format!("{recorded}{CREATE}"), recorded.replace("CU bob\n", "CU bob bobpass12\n")] {
@@ -83,7 +83,7 @@ fn a_command_that_is_added_to_a_recording_or_corrected_there_needs_its_answer() 
         let line = 1 + text.lines().position(|line| line == CREATE.trim_end()).unwrap();
         assert_refused(&file, &[line], "--yes");
 
-        check(&["--update", "--yes", file.path()]).with_code(0);
+        check(&["--update", "--yes", "--accept-failures", file.path()]).with_code(0);
         assert_has(&file.read(), "createUser success");
     }
 }
@@ -111,15 +111,25 @@ fn accept_failures_records_the_cancelled_prompts_and_later_updates_keep_them() {
 }
 
 #[test]
-fn a_written_refusal_and_any_other_failure_are_recorded() {
+fn a_written_refusal_is_recorded_and_a_failure_only_on_request() {
     let answered = |answer: &str| format!("{LOGIN}{ACTIVATE}{CONFIRMATION}{answer}\n");
     let at_retry = answered("y").replace(ACTIVATE, &format!("#! server 0 is down\n{ACTIVATE}"));
     let at_password = format!("{LOGIN}aws-cloudhsm>loginHSM CO admin -hpswd\nEnter password: ^C\n");
     let cancelled = [answered("^C"), answered("^D"), at_password];
 
-    for text in cancelled.into_iter().chain(both_forms(&answered("n"))).chain(both_forms(&at_retry)) {
+    for text in both_forms(&answered("n")) {
+        assert_has(
+            &check(&["--update", Kept::new(&text).path()]).with_code(0).stdout,
+            "1 transcript updated",
+        );
+    }
+    for text in cancelled.into_iter().chain(both_forms(&at_retry)) {
         let file = Kept::new(&text);
-        assert_has(&check(&["--update", file.path()]).with_code(0).stdout, "1 transcript updated");
+        check(&["--update", file.path()]).with_code(1);
+        assert_has(
+            &check(&["--update", "--accept-failures", file.path()]).with_code(0).stdout,
+            "1 transcript updated",
+        );
     }
 }
 
@@ -127,7 +137,7 @@ fn a_written_refusal_and_any_other_failure_are_recorded() {
 fn record_shows_what_a_pipe_would_do() {
     let [_, script] = both_forms(&format!("{LOGIN}{ACTIVATE}{CREATE}"));
 
-    let recorded = run(&mut console(&["record"]), &script).with_code(0);
+    let recorded = run(&mut console(&["record", "--accept-failures"]), &script).with_code(0);
 
     let answers: Vec<_> = recorded.stdout.lines().filter_map(|it| it.strip_prefix(CONFIRMATION)).collect();
     assert_eq!(answers, ["n", "^D"]);

@@ -217,7 +217,7 @@ fn a_rejected_command_does_not_end_a_transcript() {
 fn update_adds_the_output_to_bare_prompts() {
     let file = Kept::new("aws-cloudhsm>loginHSM PRECO admin wrong123\naws-cloudhsm>quit\n");
     check(&["--dev", "1", file.path()]).with_code(1);
-    check(&["--dev", "1", "--update", file.path()]).with_code(0);
+    check(&["--dev", "1", "--update", "--accept-failures", file.path()]).with_code(0);
     let filled = file.read();
     assert!(filled.contains("loginHSM failed: HSM Error: RET_USER_LOGIN_FAILURE\n"), "{filled}");
     check(&["--dev", "1", file.path()]).with_code(0);
@@ -305,10 +305,13 @@ const ACTIVATION: &str = "loginHSM PRECO admin password\nchangePswd PRECO admin 
 #[test]
 fn record_runs_directives() {
     let script = format!("{ACTIVATION}#! server 1 dies after 1\ncreateUser CU alice crypto12\nI\n");
-    let recorded = run(&mut console(&["record", "--dev", "2", "--yes", "-"]), &script).with_code(0).stdout;
+    let recorded = run(&mut console(&["record", "--accept-failures", "--dev", "2", "--yes", "-"]), &script)
+        .with_code(0)
+        .stdout;
     assert!(recorded.contains("createUser may have been done on server 1"), "{recorded}");
     check(&["--dev", "2", Kept::new(&recorded).path()]).with_code(0);
-    run(&mut console(&["record", "--dev", "2", "-"]), "#! server 1 dances\nlistUsers\n").with_code(2);
+    run(&mut console(&["record", "--accept-failures", "--dev", "2", "-"]), "#! server 1 dances\nlistUsers\n")
+        .with_code(2);
 }
 
 /// A temporary file that is removed when the test ends.

@@ -34,8 +34,6 @@ fn a_hidden_line_is_typed_into_the_session_and_must_succeed() {
     }
     Page::with(&format!("{ADMIN}{}<!-- #! run B -->", fenced("aws-cloudhsm>deleteUser CU nobody")))
         .report(&[], 1);
-    // Without the blank, it is a comment.
-    Page::with(&format!("<!-- #!run nonsense -->\n{}", users(3))).report(&[], 0);
 }
 
 #[test]
@@ -95,7 +93,7 @@ fn output_in_a_block_of_its_own_is_compared_or_warned_of() {
     let quit =
         fenced("aws-cloudhsm>listUsers\naws-cloudhsm>quit\ndisconnecting from servers, please wait...");
     Page::with(&format!("{quit}{}", output(&shown(99)))).report(&[], 1);
-    let warned = Page::with(&format!("{command}{}", fenced(&shown(99)))).report(&[], 0);
+    let warned = Page::with(&format!("{command}{}", fenced(&shown(99)))).report(&[], 2);
     assert_has(&warned, "page.md:12: warning: this block looks like output");
     let other = Page::with(&format!("{command}{}", fenced("make install"))).report(&[], 0);
     assert!(!other.contains("warning"), "{other}");

@@ -47,7 +47,9 @@ fn no_command_runs_from_inside_a_shell_command() {
 
 #[test]
 fn an_update_keeps_a_line_that_it_cannot_read() {
-    for line in ["aws-cloudhsm&gt;deleteUser CU alice", "server0&gt;listUsers", "aws-cloudhsm\u{203a}lsitUsers"] {
+    for line in
+        ["aws-cloudhsm&gt;deleteUser CU alice", "server0&gt;listUsers", "aws-cloudhsm\u{203a}lsitUsers"]
+    {
         let directory = tempfile::tempdir().unwrap();
         let text = format!("#! cluster 1\naws-cloudhsm>listUsers\n{line}\n");
         fs::write(directory.path().join("a.transcript"), &text).unwrap();
@@ -95,7 +97,10 @@ fn a_failure_is_saved_only_on_request() {
 
     let corrected = fs::read_to_string(&file).unwrap().replace(">listUsrs", ">listUsers");
     fs::write(&file, &corrected).unwrap();
-    assert_has(&play(&["check", "--update"]).with_code(1).stderr, "the command now succeeds; --accept-failures");
+    assert_has(
+        &play(&["check", "--update"]).with_code(1).stderr,
+        "the command now succeeds; --accept-failures",
+    );
     assert_eq!(fs::read_to_string(&file).unwrap(), corrected);
     play(&["check", "--update", "--accept-failures"]).with_code(0);
 }

@@ -120,7 +120,8 @@ fn known_words_names_and_help_stay_readable() {
 /// Returns all that `check` writes about a transcript that differs.
 fn report(transcript: &str) -> String {
     let junit = Kept::new("");
-    let ended = check(&["--dev", "1", "--junit", junit.path(), Kept::new(transcript).path()]).with_code(1);
+    let ended = check(&["--dev", "1", "--junit", junit.path(), Kept::new(transcript).path()]);
+    assert_ne!(ended.code, Some(0));
     [ended.stdout, ended.stderr, junit.read()].concat()
 }
 

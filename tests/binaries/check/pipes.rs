@@ -51,8 +51,10 @@ proptest::proptest! {
 fn a_fault_above_the_first_command_comes_after_the_start() {
     let recorded = assert_same("#! server 1 dies after 0\nlistUsers\nquit\n", &[]);
     assert!(recorded.contains("listUsers failed on server 1"), "{recorded}");
-    let at_start =
-        run(&mut console(&["record", "--dev", "2", "--fault", "server 1 refuses", "-"]), "listUsers\n");
+    let at_start = run(
+        &mut console(&["record", "--accept-failures", "--dev", "2", "--fault", "server 1 refuses", "-"]),
+        "listUsers\n",
+    );
     assert!(at_start.with_code(1).stdout.contains("Connection to one of servers failed"));
 }
 
@@ -93,7 +95,7 @@ fn assert_same(script: &str, options: &[&str]) -> String {
     let options = [&["--dev", "2"], options].concat();
     let piped = run(&mut console(&options), script);
     let from_file = run(console(&["-f", Kept::new(script).path()]).args(&options), "");
-    let recorded = run(console(&["record", "-"]).args(&options), script);
+    let recorded = run(console(&["record", "--accept-failures", "-"]).args(&options), script);
     // Only `-f` stops at an error unless it is told otherwise.
     if options.contains(&"--on-error") {
         assert_eq!((session(&from_file.stdout), from_file.code), (session(&piped.stdout), piped.code));

@@ -19,12 +19,12 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
         ("<table>\n<tr><td>\naws-cloudhsm> listUsers\n</td></tr>\n</table>", 0, false),
         ("Step | Who\n--- | ---\naws-cloudhsm> listUsers | anyone", 0, false),
         ("| Step |\n| --- |\n| <pre>aws-cloudhsm> listUsers</pre> |", 0, false),
-        ("1. AWS CloudHSM > Clusters > Backups", 0, true),
-        ("Server 0 > Server 1 is the direction", 0, true),
-        ("The console shows\naws-cloudhsm> when it has connected.", 0, true),
-        ("Command: findKey", 0, true),
-        ("aws-cloudhsm> deleteUser", 0, true),
-        ("#! server 1 is down", 0, true),
+        ("1. AWS CloudHSM > Clusters > Backups", 2, true),
+        ("Server 0 > Server 1 is the direction", 2, true),
+        ("The console shows\naws-cloudhsm> when it has connected.", 2, true),
+        ("Command: findKey", 2, true),
+        ("aws-cloudhsm> deleteUser", 2, true),
+        ("#! server 1 is down", 2, true),
         ("aws-cloudhsm> deleteUser CU bob", 2, false),
         ("aws-cloudhsm> deleteUser <type> <user name>", 2, false),
         ("* `aws-cloudhsm > user delete --username <name> --role <role>`", 2, false),
@@ -129,10 +129,14 @@ fn a_directive_without_effect_gets_a_warning() {
         ("<!-- #! var password=crypto456 -->", ""),
         ("<!-- #! var New-User=bob -->\n<!-- #! skip -->\n```\ncreateUser CU <new user> x\n```", ""),
     ] {
-        let ended = Page::with(&format!("{text}\n\n{GOOD}")).check(&[]).with_code(0);
+        let ended = Page::with(&format!("{text}\n\n{GOOD}")).check(&[]).with_code(if warning.is_empty() {
+            0
+        } else {
+            2
+        });
         assert_eq!(ended.stderr.is_empty(), warning.is_empty(), "{text}\n{}", ended.stderr);
         assert!(
-            warning.is_empty() || ended.stderr.starts_with(&format!("page.md:8: warning: {warning}")),
+            warning.is_empty() || ended.stderr.contains(&format!("page.md:8: warning: {warning}")),
             "{}",
             ended.stderr
         );

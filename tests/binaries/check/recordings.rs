@@ -62,7 +62,8 @@ fn any_password_but_that_of_the_factory_login_gets_a_warning() {
         ("loginHSM PRECO admin -hpswd\nofficer123\n", true),
     ] {
         let script = format!("loginHSM PRECO admin password\n{rest}");
-        let recorded = run(&mut console(&["record", "--dev", "1", "-"]), &script).with_code(0);
+        let recorded =
+            run(&mut console(&["record", "--accept-failures", "--dev", "1", "-"]), &script).with_code(0);
         assert_eq!(recorded.stderr.contains("the transcript contains its secrets"), warns, "{script}");
     }
 }
@@ -80,7 +81,8 @@ fn a_pipe_needs_no_dash_but_a_terminal_needs_a_file() {
 
 #[test]
 fn commands_below_quit_are_told_how_to_start_a_second_session() {
-    let record = |script: &str| run(&mut console(&["record", "--dev", "1", "-"]), script);
+    let record =
+        |script: &str| run(&mut console(&["record", "--accept-failures", "--dev", "1", "-"]), script);
     for (above, below, tool) in [
         ("listUsers\nquit\n", "listUsers\nlistUsers\n", "cloudhsm_mgmt_util"),
         ("findKey\nexit\n", "listUsers\n", "key_mgmt_util"),

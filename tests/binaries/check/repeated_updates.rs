@@ -17,12 +17,13 @@ fn nobody_is_told_to_remove_a_failure_that_the_update_has_removed() {
     let page = Page::new(fenced(session));
 
     for path in [transcript.place(), page.0.path().join("page.md")] {
-        let log = check(&["--update", utf8(&path)]).with_code(0).stderr;
+        check(&["--update", utf8(&path)]).with_code(1);
+        let log = check(&["--update", "--accept-failures", utf8(&path)]).with_code(0).stderr;
 
         assert_has(&log, "the command now succeeds; the file now expects the success");
         assert!(!log.contains("remove"), "{log}");
         assert!(!fs::read_to_string(&path).unwrap().contains("failed"));
-        check(&["--strict", utf8(&path)]).with_code(0);
+        check(&[utf8(&path)]).with_code(0);
     }
 }
 
@@ -67,7 +68,7 @@ fn the_advice_after_a_refused_update_of_a_directory_generates_each_key_once() {
 }
 
 #[test]
-fn a_file_that_guards_a_later_deletion_is_not_to_be_updated_alone() {
+fn a_file_whose_deletion_was_held_back_is_not_to_be_updated_alone() {
     let cluster = Cluster::populated(1);
     let home = tempfile::tempdir().unwrap();
     let login = format!("Command: loginHSM -u CU -s alice -p {PASSWORD}\n");
@@ -79,15 +80,15 @@ fn a_file_that_guards_a_later_deletion_is_not_to_be_updated_alone() {
         fs::write(home.path().join(name), format!("{login}Command: {command}\n")).unwrap();
     }
     let update = |paths: &[&str]| {
-        let mut command = console(&["check", "--update", "--strict", "--config", utf8(&cluster.config())]);
+        let mut command = console(&["check", "--update", "--config", utf8(&cluster.config())]);
         run(command.args(paths).current_dir(&home), "").with_code(1).stderr
     };
 
     let log = update(&["."]);
-    assert_has(&log, "./2.transcript: note: next time, leave out any earlier file");
-    assert!(!log.contains(ALONE), "{log}");
+    assert_has(&log, &format!("./2.transcript: note: next time, {ALONE}"));
+    assert_eq!(log.matches(ALONE).count(), 1, "{log}");
 
-    assert_has(&update(&["2.transcript", "3.transcript"]), "3.transcript may delete a key");
+    assert_has(&update(&["2.transcript", "3.transcript"]), "not run, because 2.transcript:2 has failed");
     let keys = cluster.play(&format!("loginHSM CU alice {PASSWORD}\nlistKeys\ngetKeyInfo 6\n")).with_code(0);
     assert_eq!(keys.stdout.matches("once").count(), 1, "{}", keys.stdout);
 }

@@ -73,16 +73,16 @@ fn a_banner_saves_no_page_whose_commands_are_all_left_out_by_mistake() {
     let lost = fenced("deleteUser CU ghost");
 
     for (below, code) in [
-        (lost.clone(), 1),
-        (lost.clone() + &fenced("aws-cloudhsm>quit"), 1),
-        (format!("<!-- #! run quit -->\n\n{lost}"), 1),
+        (lost.clone(), 2),
+        (lost.clone() + &fenced("aws-cloudhsm>quit"), 2),
+        (format!("<!-- #! run quit -->\n\n{lost}"), 2),
         (String::new(), 0),
         (fenced("ls -l"), 0),
         (format!("<!-- #! skip -->\n{lost}"), 0),
-        (fenced("aws-cloudhsm>listUsers") + "Then:\n\n" + &lost, 0),
+        (fenced("aws-cloudhsm>listUsers") + "Then:\n\n" + &lost, 2),
     ] {
         let report = Page::new(format!("<!-- #! cluster 1 -->\n{banner}Next:\n\n{below}")).report(&[], code);
-        assert_eq!(report.contains("it runs no command"), code == 1, "{report}");
+        assert_eq!(report.contains("this command does not run"), code == 2, "{report}");
     }
 }
 
@@ -92,7 +92,7 @@ fn a_failed_start_counts_like_a_command_if_the_page_shows_it() {
     let start = fenced("$ /opt/cloudhsm/bin/cloudhsm_mgmt_util /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg");
     let failure =
         format!("<!-- #! output -->\n{}", fenced("Connection to one of servers failed, exiting..."));
-    let lost = fenced("listUsers");
+    let lost = format!("<!-- #! skip -->\n{}", fenced("listUsers"));
 
     for (output, code) in [(failure.as_str(), 0), ("", 1)] {
         let report = Page::new(format!("{directives}{start}{output}Then:\n\n{lost}")).report(&[], code);
@@ -241,7 +241,7 @@ fn the_output_follows_the_diff_if_a_line_gets_no_replacement() {
     let generate = |label: &str| format!("<!-- #! setup genSymKey -t 31 -s 32 -l {label} -->\n");
     let page = |keys: &str| {
         Page::with(&format!(
-            "<!-- #! var label=hidden-label -->\n<!-- #! setup loginHSM CU alice crypto123 -->\n{keys}{}",
+            "<!-- #! setup loginHSM CU alice crypto123 -->\n{keys}{}",
             fenced(
                 "aws-cloudhsm > login --username alice --role crypto-user --password crypto123\n\
                  aws-cloudhsm > key list --verbose\n...\n\"extractable\": false,\n..."
@@ -249,7 +249,7 @@ fn the_output_follows_the_diff_if_a_line_gets_no_replacement() {
         ))
     };
 
-    let short = page(&generate("<label>"));
+    let short = page(&format!("<!-- #! var label=hidden-label -->\n{}", generate("<label>")));
     let before = short.text();
     let stdout = short.check(&["--update", "--junit", "report.xml"]).with_code(1).stdout;
     let (_, output) = stdout.split_once("\npage.md:14: this run printed:\n").unwrap();

@@ -18,7 +18,7 @@ const HAVE_RUN: &str = "the other commands have run";
 /// Updates a file with `--yes` and this value of `PW`, and returns standard error.
 #[track_caller]
 fn update_with(file: &Kept, password: &str, code: i32) -> String {
-    let mut update = console(&["check", "--update", "--yes", file.path()]);
+    let mut update = console(&["check", "--update", "--accept-failures", "--yes", file.path()]);
     run(update.env("PW", password), "").with_code(code).stderr
 }
 
@@ -34,13 +34,13 @@ fn assert_lacks(text: &str, part: &str) {
 }
 
 #[test]
-fn a_first_update_ends_with_the_number_of_failures_even_under_strict() {
+fn a_first_update_ends_with_the_number_of_failures_that_it_was_told_to_accept() {
     for (session, count) in [
         (LOGIN_BY_VARIABLE.to_owned(), "1 failure;"),
         (format!("{LOGIN}{MISSPELT}#! file missing.txt\n"), "2 failures;"),
     ] {
         for text in both_forms(&session) {
-            let log = check(&["--update", "--strict", Kept::new(&text).path()]).with_code(0).stderr;
+            let log = check(&["--update", "--accept-failures", Kept::new(&text).path()]).with_code(0).stderr;
 
             assert_eq!(log.matches(EXPECTS).count(), 1, "{log}");
             let last = log.lines().last().unwrap();
@@ -54,7 +54,7 @@ fn a_first_update_ends_with_the_number_of_failures_even_under_strict() {
 fn only_a_new_failure_that_is_saved_gets_the_note_which_counts_the_old_ones_too() {
     let file = Kept::new(&format!("{LOGIN}aws-cloudhsm>loginHSM CU nobody crypto123\n"));
     assert_lacks(&check(&[file.path()]).with_code(1).stderr, EXPECTS);
-    check(&["--update", file.path()]).with_code(0);
+    check(&["--update", "--accept-failures", file.path()]).with_code(0);
 
     let outdated = Kept::new(&file.read().replace("127.0.1.1", "127.0.1.9"));
     assert_eq!(check(&["--update", file.path(), outdated.path()]).with_code(0).stderr, "");
@@ -86,11 +86,12 @@ fn a_failure_for_another_reason_is_new() {
         ),
     ] {
         let file = Kept::new(&format!("#! cluster 1\n#! setup createUser CU alice crypto123\n{session}"));
-        check(&["--update", file.path()]).with_code(0);
+        check(&["--update", "--accept-failures", file.path()]).with_code(0);
 
         let edited = Kept::new(&file.read().replace(old, new));
 
-        assert_has(&check(&["--update", edited.path()]).with_code(0).stderr, EXPECTS);
+        check(&["--update", edited.path()]).with_code(1);
+        assert_has(&check(&["--update", "--accept-failures", edited.path()]).with_code(0).stderr, EXPECTS);
     }
 }
 
@@ -100,7 +101,7 @@ fn correcting_the_cause_and_removing_the_named_answers_gives_a_right_test() {
     let right = Kept::new(&session);
     assert_eq!(update_with(&right, "password", 0), "");
     let file = Kept::new(&session);
-    check(&["--update", "--yes", file.path()]).with_code(0);
+    check(&["--update", "--accept-failures", "--yes", file.path()]).with_code(0);
 
     let log = update_with(&file, "password", 1);
     assert_eq!(log.matches(REMOVE).count(), 2, "{log}");
@@ -180,7 +181,8 @@ fn on_a_lasting_cluster_advice_to_update_again_says_that_commands_have_run() {
     for (text, options, code, notes) in [
         (format!("{login}{CREATE}"), &["--update"][..], 1, 1),
         (format!("{login}{CREATE}"), &["--update", "--on-error", "continue"], 1, 1),
-        (format!("{login}{MISSPELT}"), &["--update"], 0, 1),
+        (format!("{login}{MISSPELT}"), &["--update"], 1, 1),
+        (format!("{login}{MISSPELT}"), &["--update", "--accept-failures"], 0, 1),
         ("loginHSM CO admin -env PW\nfindAllKeys 0 0 /dev/stdout\n".to_owned(), &["--update"], 2, 1),
         (login.to_owned(), &["--update"], 0, 0),
         (format!("{login}{CREATE}"), &[], 1, 0),

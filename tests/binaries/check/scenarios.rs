@@ -28,7 +28,8 @@ fn sessions_of_all_tools_are_recorded_and_checked() {
         login --username bob --role crypto-user\ncrypto456\nkey list \\\n--filter attr.label=kek\nkey nonsense\n";
     let setup = Kept::new(SETUP);
     let options = ["--dev", "2", "--setup", setup.path()];
-    let recorded = run(console(&["record", "-"]).args(options), script).with_code(0).stdout;
+    let recorded =
+        run(console(&["record", "--accept-failures", "-"]).args(options), script).with_code(0).stdout;
     for part in
         ["shareKey success on server 1", "Command:  getKeyInfo -k 6", "\"total_key_count\": 1", "'nonsense'"]
     {

@@ -84,7 +84,8 @@ fn assert_same((name, login, _, last): Tool, steps: &[&str], options: &[&str]) -
     let setup = Kept::new(SETUP);
     let options = [&["--setup", setup.path()], options, &["--dev"]].concat();
     let script = format!("#! tool {name}\n{login}\n{}\n{last}\n", steps.join("\n"));
-    let recorded = run(console(&["record"]).args(&options).arg(Kept::new(&script).path()), "");
+    let recorded =
+        run(console(&["record", "--accept-failures"]).args(&options).arg(Kept::new(&script).path()), "");
     let expected = output(&recorded.stdout);
     assert!(expected.len() > 1, "{}", recorded.stderr);
     for (program, _, _, _) in TOOLS {
@@ -133,7 +134,8 @@ fn every_tool_gives_up_on_a_hanging_server_after_the_timeout() {
     {
         let script = format!("#! tool {name}\n{command}\n#! server 0 hangs\n{command}\n");
         let recorded =
-            run(&mut console(&["record", "--dev", "1", "--timeout", "2", "-"]), &script).with_code(0);
+            run(&mut console(&["record", "--accept-failures", "--dev", "1", "--timeout", "2", "-"]), &script)
+                .with_code(0);
         assert!(recorded.stderr.contains("stdin:4: "), "{}", recorded.stderr);
         assert!(name == "key_mgmt_util" || recorded.stdout.contains("2s"), "{}", recorded.stdout);
     }

@@ -81,6 +81,7 @@ fn variables_give_single_commands_the_login_that_a_shell_would() {
         (vec![format!("CLOUDHSM_CONFIG_FILENAME=other.cfg {DELETE}")], 2),
     ] {
         let values = "<!--\n#! var user name=alice\n#! var password=crypto123\n-->\n";
+        let values = if blocks.concat().contains(alice) { values } else { "" };
         let page = Page::with(&blocks.iter().fold(values.to_owned(), |page, block| page + &script(block)));
         let report = page.report(&[], code);
         assert!(!report.contains("password1") && !report.contains("crypto123"), "{report}");

@@ -29,24 +29,18 @@ fn only_code_or_a_step_uses_up_the_directive() {
     let pairs = pairs.map(|((one, warns), (other, too))| (format!("{one}\n\n{other}"), warns || too));
     for (text, warns) in BETWEEN.map(|(text, warns)| (text.to_owned(), warns)).into_iter().chain(pairs) {
         let page = Page::with(&format!("<!-- #! skip -->\n{text}\n\n{}{GOOD}", fenced(FAILING)));
-        let report = page.report(&[], 0);
-        assert_has(&report, "ran 1 command; left out 1 skipped part\n");
-        let warning = format!(
-            "page.md:8: warning: this `#! skip` skips the block in line {}",
-            text.lines().count() + 10
-        );
-        assert_eq!(
-            (report.contains(&warning), report.lines().count()),
-            (warns, 2 + usize::from(warns)),
-            "{text}\n{report}"
-        );
+        let line = text.lines().count() + 10;
+        let warning = format!("page.md:8: warning: this `#! skip` skips the block in line {line}");
+        let (code, message) =
+            if warns { (2, &*warning) } else { (0, "ran 1 command; left out 1 skipped part\n") };
+        assert_has(&page.report(&[], code), message);
     }
 }
 
 #[test]
 fn a_directive_at_the_end_of_a_note_covers_the_next_block() {
     let page = Page::with(&format!("!!! note\n    <!-- #! skip -->\n    Text.\n\n{}{GOOD}", fenced(FAILING)));
-    assert_has(&page.report(&[], 0), "page.md:9: warning: this `#! skip` skips the block in line 12");
+    assert_has(&page.report(&[], 2), "page.md:9: warning: this `#! skip` skips the block in line 12");
 }
 
 #[test]
@@ -60,12 +54,12 @@ fn a_directive_above_a_command_of_its_own_block_is_refused() {
 }
 
 #[test]
-fn the_output_of_a_skipped_command_is_skipped() {
+fn the_output_of_a_skipped_command_is_not_given_to_another() {
     let output = format!("<!-- #! output -->\n{}", fenced("Deleting user nobody(CU) on 2 nodes"));
     for skipped in [FAILING, "deleteUser CU nobody", "$ cloudhsm-cli key list"] {
         let page = Page::with(&format!("{GOOD}<!-- #! skip -->\n{}{output}{output}", fenced(skipped)));
         let before = page.text();
-        assert_has(&page.report(&["--update"], 0), "ran 1 command; left out 3 skipped parts");
+        assert_has(&page.report(&["--update"], 2), "as the command above it is skipped");
         assert_eq!(page.text(), before);
     }
     // Without a command in the skipped block, the output is still that of the command above.

@@ -12,6 +12,8 @@ use crate::hints::followed_hints::shell;
 pub(super) const PASSING: &str =
     "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin password\nloginHSM success on server 0(127.0.1.1)\n";
 pub(super) const FAILING: &str = "#! cluster 1\naws-cloudhsm>listUsers\nnobody\n";
+/// A recording that does not say that it is a test.
+const WITHOUT_CLUSTER: &str = "aws-cloudhsm>listUsers\nnobody\n";
 
 /// A directory whose subdirectory `d` has the tests.
 pub(super) struct Suite(TempDir);
@@ -39,7 +41,7 @@ impl Suite {
 }
 
 #[test]
-fn a_recording_or_page_that_does_not_run_is_named_and_fails_only_on_request() {
+fn a_recording_or_page_that_does_not_run_is_named_and_fails_on_request_or_if_it_states_a_cluster() {
     let utf16: Vec<u8> = format!("\u{feff}{FAILING}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let page = fenced("aws-cloudhsm>listUsers");
     let partly_skipped = format!("<!-- #! skip -->\n{page}{page}");
@@ -64,11 +66,12 @@ fn a_recording_or_page_that_does_not_run_is_named_and_fails_only_on_request() {
     ] {
         let suite = Suite::of(&[("a.transcript", PASSING.as_bytes()), (name, content)]);
 
-        let passed = suite.check("--strict d").with_code(0);
-        assert_eq!(passed.stdout, "1 transcript passed\n");
+        let states_cluster =
+            content == utf16 || (name != "b.md" && content.windows(10).any(|it| it == b"#! cluster"));
+        let passed = suite.check("d").with_code(i32::from(states_cluster));
         assert!(passed.stderr.starts_with(&format!("d/{name}: skipped")), "{}", passed.stderr);
         assert_has(&passed.stderr, reason);
-        assert_has(&suite.read("report.xml"), r#"failures="0" errors="0" skipped="1""#);
+        assert_has(&suite.read("report.xml"), &format!(r#"skipped="{}""#, u8::from(!states_cluster)));
 
         let failed = suite.check("--fail-skipped d").with_code(1);
         assert_eq!(
@@ -126,19 +129,19 @@ fn a_recording_that_is_also_named_runs_once_where_it_is_named() {
 
 #[test]
 fn a_directory_with_only_a_recording_has_no_test_and_is_not_updated() {
-    let suite = Suite::of(&[("a.txt", FAILING.as_bytes())]);
+    let suite = Suite::of(&[("a.txt", WITHOUT_CLUSTER.as_bytes())]);
     for arguments in ["d", "--update d", "--fail-skipped d"] {
         let log = suite.check(arguments).with_code(2).stderr;
         assert!(log.contains("d/a.txt: skipped") && log.contains("no *.transcript file"), "{log}");
     }
-    assert_eq!(suite.read("d/a.txt"), FAILING);
+    assert_eq!(suite.read("d/a.txt"), WITHOUT_CLUSTER);
 }
 
 #[test]
 fn on_a_lasting_cluster_no_file_runs_after_a_recording_that_has_failed_as_skipped() {
     let cluster = Cluster::running(1);
     let suite = Suite::of(&[
-        ("a.txt", FAILING.as_bytes()),
+        ("a.txt", WITHOUT_CLUSTER.as_bytes()),
         ("b.md", b"<!-- #! cluster 1 -->\n```\naws-cloudhsm>listUsers\n```\n"),
     ]);
     std::os::unix::fs::symlink(cluster.path(""), suite.0.path().join("prod")).unwrap();

@@ -49,7 +49,7 @@ fn no_word_marks_output_or_a_line_that_concerns_the_tools() {
         (script("cd /tmp && export CLOUDHSM_PIN=a:b"), 2, "needs a shell"),
         (
             fenced("$ docker exec hsm cloudhsm-cli user list\nCommand: listUsers"),
-            0,
+            2,
             "this command does not run",
         ),
         (fenced(&format!("{LOGIN}\ncd /tmp")), 1, "-cd /tmp"),
@@ -99,7 +99,7 @@ fn a_declared_spelling_is_a_placeholder_in_input_and_output() {
 fn an_update_escapes_output_that_looks_like_a_spelling() {
     let page = Page::with(&format!(
         "<!-- #! setup loginHSM CU alice crypto123 -->\n<!-- #! setup genSymKey -t 31 -s 32 -l <label> -->\n{}\
-         <!-- #! var [user]=alice -->\n<!-- #! var $OTHER=bob -->\n",
+         <!-- #! var [user]=alice -->\n",
         fenced("aws-cloudhsm>loginHSM CU [user] crypto123\naws-cloudhsm>getAttribute 6 3\nWrong.")
     ).replace("<label>", "[[\\]user]"));
     // The value counts from its directive on, but the spelling in the whole page.

@@ -61,7 +61,7 @@ fn a_warning_of_reading_makes_a_page_invalid_until_its_remedy_is_followed() {
     for (text, warning, remedies) in WARNED {
         let report = page(text).report(&["--strict", "--update"], 2);
         assert_has(&report, warning);
-        assert_has(&report, "nothing was run, because --strict allows no warning");
+        assert_has(&report, "nothing was run, because the file has a warning");
         for (old, new) in *remedies {
             let report = page(&text.replace(old, new)).report(STRICT, 0);
             assert!(!report.contains("warning") && !report.contains("ran 0"), "{report}");
@@ -87,14 +87,13 @@ fn a_warning_of_a_run_fails_the_file_and_prevents_its_update_until_its_remedy_is
     ] {
         let text = format!("#! cluster 1\n{shown}");
         let file = Kept::new(&text);
-        for options in [STRICT, &["--strict", "--update", "--accept-failures"]] {
+        for options in [STRICT, &[], &["--update"]] {
             let ended = check(&[options, &[file.path()]].concat()).with_code(1);
             assert_has(&ended.stderr, warning);
-            assert_has(&ended.stderr, "the file fails, because --strict allows no warning");
+            assert_has(&ended.stderr, "the file fails, because it has a warning");
             assert!(!ended.stdout.contains("--update") && file.read() == text);
         }
         check(&["--strict", Kept::new(&text.replace(old, new)).path()]).with_code(0);
-        check(&["--update", file.path()]).with_code(0);
     }
 }
 
@@ -109,12 +108,11 @@ fn a_lasting_cluster_runs_nothing_below_a_warning() {
         (&[&*format!("<!-- #! var a=b -->\n{GOOD}"), ""][..], &[][..], "1.md: not run, because 0.md"),
         (&[&below_help, ""], &[], "0.md:4: not played"),
         (&[&goes_on, ""], &[], "1.md: not run, because 0.md"),
-        (&[&succeeds, ""], &["--update", "--accept-failures"], "1.md: not run, because 0.md"),
-        (&[&differs], &["--update"], "this deletion did not run, because line 2 differs"),
+        (&[&succeeds, ""], &["--update"], "1.md: not run, because 0.md"),
+        (&[&differs], &["--update"], "not run, because 0.md:2 differs"),
     ] {
-        let (has_run, report) = cluster.deletes(files, &deletion(), &[options, STRICT].concat());
+        let (has_run, report) = cluster.deletes(files, &deletion(), options);
         assert!(!has_run && report.contains(message), "{files:?}\n{report}");
-        assert!(cluster.deletes(files, &deletion(), options).0, "{files:?}");
     }
 }
 
@@ -205,7 +203,7 @@ fn what_is_left_out_gets_a_warning_only_above_a_deletion_on_a_lasting_cluster() 
         ),
     ] {
         let (has_run, report) = cluster.deletes(&[&format!("\n{text}")], &deletion(), &[]);
-        assert!(has_run && report.contains(warning), "{report}");
+        assert!(!has_run && report.contains(warning), "{report}");
         assert!(cluster.deletes(&[&format!("<!-- #! {remedy} -->\n{text}")], &deletion(), STRICT).0);
         let below = format!("{}\n```\n\n{text}```", deletion());
         assert!(cluster.deletes(&[""], &below, STRICT).0);

@@ -125,7 +125,7 @@ fn text_that_may_be_prose_is_not_removed() {
 #[test]
 fn a_transcript_keeps_its_comments_directives_and_shell_commands() {
     let text = "#! cluster 2\naws-cloudhsm>server 0\n#in the middle\nstale\n  #! server 1 is down\n\t# indented\n\
-        server0>exit\nops@host:~$ ls\nnotes.txt\n";
+        server0>exit\nops@host:~$ ls\n";
     let file = Kept::new(text);
     check(&["--update", file.path()]).with_code(0);
     assert_eq!(
@@ -169,14 +169,17 @@ fn a_file_that_has_changed_on_disk_is_left_alone() {
 fn an_update_warns_of_what_it_may_hide() {
     let login =
         "aws-cloudhsm>loginHSM CU alice crypto123\nloginHSM failed: HSM Error: RET_USER_LOGIN_FAILURE";
-    assert_has(&Page::of(&[login]).report(&["--update"], 0), "page.md:9: warning: the file showed a failure");
+    assert_has(
+        &Page::of(&[login]).report(&["--update"], 1),
+        "page.md:9: not updated, as the file shows a failure",
+    );
     let script = "#! cluster 1\n#! setup createUser CU alice crypto123\n#! setup loginHSM CU alice crypto123\n\
         #! setup genSymKey -t 31 -s 32 -l a\n#! setup genSymKey -t 31 -s 32 -l b\n\
         loginHSM CU alice crypto123\ngetAttribute 6 371\ngetAttribute 7 371\n";
     let recorded = run(&mut console(&["record", "-"]), script).with_code(0).stdout;
     let equal = Kept::new(&recorded.replace("kcv-2", "kcv-1"));
     assert_has(
-        &check(&["--update", equal.path()]).with_code(0).stderr,
+        &check(&["--update", equal.path()]).with_code(1).stderr,
         "named [=kcv-1] were equal, and now differ",
     );
 }

@@ -231,7 +231,9 @@ fn a_second_play_leaves_no_trace() {
     let world = World::new();
     world.write("setup", "#! file tiny\n");
     let steps = [WRAP_AND_UNWRAP, (CONSOLE, "getAttribute 7 371 notes\nloginHSM CU nobody crypto123", None)];
-    let recorded = world.run(console(&["record", "--setup", "setup", "-"]), &script(&steps)).with_code(0);
+    let recorded = world
+        .run(console(&["record", "--accept-failures", "--setup", "setup", "-"]), &script(&steps))
+        .with_code(0);
     assert!(recorded.stdout.contains("\n[sha256:"), "{}", recorded.stdout);
     let count = |text: &str| recorded.stderr.lines().filter(|line| line.contains(text)).count();
     assert_eq!((count("Z"), count("loginHSM failed")), (1, 1), "{}", recorded.stderr);

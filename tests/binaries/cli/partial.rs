@@ -53,7 +53,7 @@ fn a_partial_activation_is_completed_only_with_the_same_password() {
     let error = activate("another123").with_code(1).stdout;
     assert!(error.contains("another password"), "{error}");
     // This password is both new and refused by the first HSM, but its whitespace is named only once.
-    let warnings = activate("another123\n").with_code(1).stderr;
+    let warnings = activate("another123\t").with_code(1).stderr;
     assert_eq!(warnings.matches("ends with whitespace").count(), 1, "{warnings}");
     activate(CO_PASSWORD).with_code(0);
     assert!(activate(CO_PASSWORD).with_code(1).stdout.contains("Cluster has already been activated"));
@@ -103,9 +103,9 @@ fn an_hsm_that_refuses_writes_stops_a_change_of_users_but_not_a_deletion() {
     // The first write shows the HSM that its disk is full.
     fixture.cluster.play("server 1\nloginHSM CU bob crypto123\n").with_code(1);
     for change in [
+        "user delete --username bob --role crypto-user",
         "user change-password --username bob --role crypto-user --password another123",
         "user create --username carol --role crypto-user --password another123",
-        "user delete --username bob --role crypto-user",
     ] {
         let error = admin.expect_error(change);
         assert!(error.starts_with("Nothing was changed") && error.contains("server 1("), "{error}");

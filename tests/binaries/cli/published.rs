@@ -9,9 +9,10 @@ use std::{env, fs};
 use cloudhsm::internal::transcript::with_wildcards;
 use tempfile::tempdir;
 use testutils::cluster::Cluster;
+use testutils::process::Process;
 
-use super::Fixture;
 use super::mtls::create_ca;
+use super::{Fixture, Session};
 
 const PROMPT: &str = "aws-cloudhsm > ";
 
@@ -21,7 +22,8 @@ fn play(name: &str) {
     let cluster = Cluster::new(2);
     let daemon = cluster.run();
     let fixture = Fixture { cluster, home: tempdir().unwrap(), _daemon: daemon };
-    let mut session = fixture.session();
+    let mut session =
+        Session(Process::start(&mut fixture.program(&["interactive", "--on-error", "continue"])));
     let mut printed = String::new();
     for line in expected.lines().filter(|line| line.starts_with('#') || line.starts_with(PROMPT)) {
         printed += &format!("{line}\n");

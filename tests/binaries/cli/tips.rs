@@ -11,8 +11,10 @@ fn cluster_info_names_the_command_that_was_meant() {
     assert!(run(&mut cli(&["cluster", "info"]), "").with_code(2).stderr.contains(TIP));
     assert!(run(&mut cli(&["info"]), "").with_code(2).stderr.contains(SDK3_TIP));
 
-    let recorded =
-        run(&mut console(&["record", "--dev", "1", "-"]), "#! tool cloudhsm-cli\nuser list\ncluster info\n")
-            .stdout;
+    let recorded = run(
+        &mut console(&["record", "--accept-failures", "--dev", "1", "-"]),
+        "#! tool cloudhsm-cli\nuser list\ncluster info\n",
+    )
+    .stdout;
     assert!(recorded.contains(TIP), "{recorded}");
 }

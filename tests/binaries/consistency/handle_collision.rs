@@ -26,7 +26,8 @@ fn a_reworded_report_of_differences_is_updated_without_accepting_failures() {
     let with_login = |arguments: &[&str]| {
         run(console(arguments).env("PASSWORD", CO_PASSWORD), "loginHSM CO admin -env PASSWORD\ncompareHSM\n")
     };
-    let recorded = with_login(&["record", "--config", utf8(&config), "-"]).with_code(0).stdout;
+    let recorded =
+        with_login(&["record", "--accept-failures", "--config", utf8(&config), "-"]).with_code(0).stdout;
     assert!(with_login(&[utf8(&config), "--output", "json"]).stdout.contains("\"unordered\":true"));
 
     let path = cluster.path("saved.transcript");

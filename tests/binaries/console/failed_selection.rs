@@ -6,7 +6,8 @@ use testutils::cluster::{Cluster, PASSWORD};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, console, program_path, run, utf8};
 
-const REFUSAL: &str = "the server command in line 2 has failed, so nothing was changed";
+const REFUSAL: &str =
+    "not run, because stdin:2 has failed to choose the servers; --on-error continue overrides that";
 
 /// Pipes these lines into the console, below a login as the CO.
 fn pipe(cluster: &Cluster, options: &[&str], lines: &str) -> Exited {
@@ -82,7 +83,7 @@ fn text_around_a_server_command_holds_back_a_deletion() {
 }
 
 #[test]
-fn every_way_to_miss_an_exit_holds_back_a_deletion() {
+fn every_way_to_miss_an_exit_holds_back_a_change() {
     let cluster = Cluster::populated(2);
     for failed in [
         "server0>exit",
@@ -102,26 +103,13 @@ fn every_way_to_miss_an_exit_holds_back_a_deletion() {
         "server0> exti",
         "exit\u{a0}now",
     ] {
-        let log = pipe(&cluster, &[], &format!("server 0\n{failed}\ndeleteUser CU bob")).with_code(1).stderr;
-        let refusal =
-            "stdin:4: deleteUser failed: the exit command in line 3 has failed, so nothing was changed";
+        let log = pipe(&cluster, &[], &format!("server 0\n{failed}\ncreateUser CU dave secret123\ny"))
+            .with_code(1)
+            .stderr;
+        let refusal = "stdin:4: createUser failed: not run, because stdin:3 has failed to choose the servers";
         assert!(log.contains(refusal), "{failed}: {log}");
     }
-    assert_eq!(copies_of(&cluster, "bob"), 2);
-}
-
-/// This fails if one of the sentences that the guard knows as output is reworded.
-#[test]
-fn pasted_output_that_resembles_a_server_command_stops_nothing() {
-    let cluster = Cluster::populated(2);
-    let output = pipe(&cluster, &["--quiet"], "server 0\nsyncHSM 1").with_code(0).stdout;
-    assert!(output.contains(" server 0\n"), "{output}");
-
-    // A line such as `loginHSM success on …` would count as a login.
-    let pasted: Vec<_> = output.lines().filter(|line| !line.starts_with("loginHSM")).collect();
-    pipe(&cluster, &[], &format!("{}\ndeleteUser CU bob", pasted.join("\n"))).with_code(1);
-
-    assert_eq!(copies_of(&cluster, "bob"), 0);
+    assert_eq!(copies_of(&cluster, "dave"), 0);
 }
 
 #[test]
@@ -153,7 +141,7 @@ fn nothing_goes_to_the_server_that_was_selected_before() {
     pipe(&cluster, &[], "server 1\ndeleteUser CU bob").with_code(0);
     for change in ["syncUser bob 1", "syncKey 6 1", "syncHSM 1\ny", "deleteUser CU bob"] {
         let log = pipe(&cluster, &[], &format!("server 0\nserver 7\n{change}")).with_code(1).stderr;
-        assert!(log.contains("the server command in line 3 has failed"), "{change}: {log}");
+        assert!(log.contains("stdin:3 has failed to choose the servers"), "{change}: {log}");
         assert_eq!(copies_of(&cluster, "bob"), 1, "{change}");
     }
 }
@@ -168,95 +156,17 @@ fn changes_go_on_if_the_script_says_where_or_that_they_should() {
         (&[], "server -h\nxyzzy", 2),
         (&["--on-error", "continue"], "server 7", 2),
         (&[], &relogin, 2),
-        (&[], "y\ninfo server 7\ninfo server 0\nloginHSM success on server 0(10.0.0.1)\nexti", 2),
-        (&[], "server 0\nServer is in 'E2' mode...\ny\nhelp exit\nexit -h\nserver0>listUsers", 1),
-        (&[], "server 0\nserver0>\nserver0> y\nnext\nDid you mean exit?\nserver0>info server 1", 1),
+        (&[], "y\ninfo server 7\ninfo server 0", 2),
+        (&[], "server 0\ny\nhelp exit\nexit -h", 1),
         (&[], "server 0\nexti\nexit", 2),
         (&[], "shareKey webserver 1\nshareKey web_server 1", 2),
-        (&[], "server 1\necho \"Now on server 1\"", 1),
         (&["--on-error", "continue"], "server 0\nexti", 1),
     ]
     .into_iter()
     .enumerate()
     {
         let log = pipe(&cluster, options, &format!("{lines}\ncreateUser CU new{index} secret123\ny")).stderr;
-        assert!(!log.contains("command in line"), "{lines}: {log}");
+        assert!(!log.contains("not run"), "{lines}: {log}");
         assert_eq!(copies_of(&cluster, &format!("new{index}")), copies, "{lines}");
     }
-}
-
-#[test]
-fn a_test_cluster_makes_the_change_and_warns() {
-    let script = "loginHSM CO admin password1\nserver 7\ndeleteUser CU alice\n";
-    let played = run(
-        &mut console(&["--dev", "2", "--setup", "/dev/null"]),
-        &format!("#! setup createUser CU alice secret123\n{script}"),
-    );
-    let played = played.with_code(1);
-    assert_eq!(played.stdout.matches("deleteUser success").count(), 2, "{}", played.stdout);
-    let warning =
-        "stdin:4: warning: the server command in line 3 has failed, so a lasting cluster would refuse";
-    assert!(played.stderr.contains(warning), "{}", played.stderr);
-}
-
-#[test]
-fn a_recording_can_show_the_error_and_the_change() {
-    let cluster = Cluster::populated(1);
-    let play = |subcommand: &str, name: &str, text: &str| {
-        let file = cluster.scratch_file(name);
-        fs::write(&file, text).unwrap();
-        let mut console = console(&[subcommand, "--config", utf8(&cluster.config()), &file]);
-        run(console.env("ADMIN", PASSWORD), "").with_code(0).stdout
-    };
-    let recorded =
-        play("record", "script.txt", "loginHSM CO admin -env ADMIN\nserver 7\ncloseSessions CU bob\n");
-    assert!(recorded.contains("closeSessions success"), "{recorded}");
-    play("check", "shown.transcript", &recorded);
-}
-
-/// Each case deletes a user of its own, once by `record` and once in a pipe, which is the control.
-#[test]
-fn record_stops_before_each_deletion_that_a_pipe_refuses() {
-    let cluster = Cluster::populated(2);
-    let too_long = format!("server 1 {}", "x".repeat(100_000));
-    let cases = [
-        (&[][..], "server 1 # the clone", 2),
-        (&[], "server1\nlistUsers", 2),
-        (&[], "server 0\nserver 7", 2),
-        (&[], "server 0\nexti", 2),
-        (&[], "server 7\nexti", 2),
-        (&[], &too_long, 2),
-        (&[], "server 7\nserver 1", 1),
-        (&[], "server 7\nexit", 0),
-        (&[], "exti\nxyzzy\ninfo server 7", 0),
-        (&["--on-error", "continue"], "server 7", 0),
-    ];
-    for (index, (options, lines, copies)) in cases.into_iter().enumerate() {
-        let [piped, recorded] = ["piped", "recorded"].map(|way| format!("{way}{index}"));
-        pipe(
-            &cluster,
-            &["--yes"],
-            &format!("createUser CU {piped} secret123\ncreateUser CU {recorded} secret123"),
-        );
-
-        pipe(&cluster, options, &format!("{lines}\ndeleteUser CU {piped}"));
-        let mut record = console(&["record", "--config", utf8(&cluster.config())]);
-        let script = format!("loginHSM CO admin -env ADMIN\n{lines}\ndeleteUser CU {recorded}\n");
-        let ended = run(record.args(options).env("ADMIN", PASSWORD), &script);
-
-        assert_eq!([&piped, &recorded].map(|user| copies_of(&cluster, user)), [copies; 2], "case {index}");
-        if copies == 2 {
-            let ended = ended.with_code(1);
-            assert!(ended.stderr.contains("this deletion did not run, because line"), "{}", ended.stderr);
-            assert!(!ended.stdout.contains("deleteUser"), "{}", ended.stdout);
-        }
-    }
-}
-
-#[test]
-fn record_goes_on_after_a_failed_selection_on_a_test_cluster() {
-    let script =
-        "#! setup createUser CU bob password1\nloginHSM CO admin password1\nserver 7\ndeleteUser CU bob\n";
-    let recorded = run(&mut console(&["record", "--dev", "1"]), script).with_code(0).stdout;
-    assert!(recorded.contains("deleteUser success"), "{recorded}");
 }

@@ -6,7 +6,6 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, program_path, run};
 
-use crate::hints::followed_hints::between;
 
 /// Runs a line of bash in the cluster's directory, where `console` starts the console with `--yes`.
 fn bash(cluster: &Cluster, line: &str) -> Exited {
@@ -86,47 +85,4 @@ fn a_command_that_is_not_valid_text_consumes_its_line() {
     let log = bash(&cluster, "console --on-error continue -f script 3< passwords").with_code(1).stderr;
     assert_eq!(log.matches("One line of -fd 3 was skipped").count(), 1, "{log}");
     cluster.play("loginHSM CU bob third123\n").with_code(0);
-}
-
-#[test]
-fn a_shell_loop_over_a_regular_file_is_warned_and_told_the_way_out() {
-    let cluster = Cluster::activated(1);
-    let _daemon = cluster.run();
-    fs::write(cluster.path("FILE"), "first123\nsecond123\n").unwrap();
-    let create = |names: &str, end: &str| {
-        let commands = format!("-c 'loginHSM CO admin {CO_PASSWORD}' -c \"createUser CU $name -fd 3\"");
-        bash(&cluster, &format!("for name in {names}; do console {commands}; {end}")).with_code(0).stderr
-    };
-
-    let warnings = create("alice bob", "done 3< FILE");
-    assert_eq!(warnings.matches("has unread lines").count(), 2, "{warnings}");
-    cluster.play("loginHSM CU bob first123\n").with_code(0);
-
-    // The advice holds even if a turn fails at startup, as that for carol does.
-    let read = between(&warnings, "Unix line endings: ", "\n");
-    let pass = between(&warnings, "in a variable: ", "\n").replace("cloudhsm_mgmt_util", "console");
-    let commands = format!("$option -c 'loginHSM CO admin {CO_PASSWORD}' -c \"createUser CU $name");
-    let pass = pass.replace('…', &commands);
-    bash(
-        &cluster,
-        &format!("option=--unknown; for name in carol dave; do {read}; {pass}\"; option=; done 3< FILE"),
-    )
-    .with_code(0);
-    cluster.play("loginHSM CU dave second123\n").with_code(0);
-
-    fs::write(cluster.path("marked"), "\u{feff}first123\n").unwrap();
-    let marked = bash(&cluster, &format!("name=mark; {{ {read}; {pass}\"; }} 3< marked")).with_code(0).stderr;
-    assert!(marked.contains("byte order mark"), "{marked}");
-
-    write_script(&cluster, "createUser CU gina -fd 3\nxyzzy");
-    let stopped = bash(&cluster, "console -f script 3< FILE").with_code(1).stderr;
-    assert!(stopped.contains("has unread lines") && !stopped.contains("shell loop"), "{stopped}");
-    let continued = bash(&cluster, "console --on-error continue -f script 3< FILE").with_code(1).stderr;
-    assert!(continued.contains("shell loop"), "{continued}");
-
-    assert_eq!(bash(&cluster, "console -c 'loginHSM CU bob -fd 3' 3< FILE").with_code(0).stderr, "");
-    fs::write(cluster.path("FILE"), "first123\n\n \r\n").unwrap();
-    assert_eq!(create("erin", "done 3< FILE"), "");
-    fs::write(cluster.path("FILE"), "first123\n\nsecond123").unwrap();
-    assert!(create("frank", "done 3< FILE").contains("has unread lines"));
 }

@@ -91,15 +91,13 @@ fn quotation_marks_are_part_of_a_password_and_are_reported() {
 }
 
 #[test]
-fn a_shell_variable_becomes_the_password_and_is_reported() {
-    for (password, warnings) in
+fn only_a_likely_shell_variable_is_refused_as_a_new_password() {
+    for (password, code) in
         [("$ADMIN_PASSWORD", 1), ("${admin_pw}", 1), ("$ecret123", 0), ("$12345678", 0), ("x$ADMIN_PW", 0)]
     {
         let script = format!("loginHSM PRECO admin password\nchangePswd PRECO admin {password}\ny\n");
-        let log = run(&mut console(&["--dev", "1"]), &script).with_code(0).stderr;
-        let note =
-            "resembles a shell variable, but is taken literally. In cloudhsm_mgmt_util, write -env NAME.";
-        assert_eq!(log.matches(note).count(), warnings, "{password}: {log}");
+        let log = run(&mut console(&["--dev", "1"]), &script).with_code(code).stderr;
+        assert_eq!(log.contains("write -env NAME for the value"), code == 1, "{password}: {log}");
     }
 }
 
@@ -107,9 +105,10 @@ const LIKE_AN_OPTION: &str = "The secret resembles an option such as -env=NAME, 
     In cloudhsm_mgmt_util, write -env NAME, -file PATH or -fd N.";
 
 #[test]
-fn an_option_with_an_equals_sign_becomes_the_password_and_is_reported() {
+fn an_option_with_an_equals_sign_is_refused_as_a_new_password() {
+    const REFUSAL: &str = "looks like a variable or an option";
     let setup = "#! setup createUser CU alice crypto123\n";
-    for (password, warnings) in [
+    for (password, refusals) in [
         ("-env=ADMIN_PW", 2),
         ("--env=ADMIN_PW", 2),
         ("\u{2013}File=pw.txt", 2),
@@ -120,12 +119,13 @@ fn an_option_with_an_equals_sign_becomes_the_password_and_is_reported() {
             "{setup}loginHSM CO admin password1\nchangePswd CU alice {password}\ncreateUser CU bob {password}\n\
              loginHSM CU alice {password}\n"
         );
-        let log = run(&mut console(&["--dev", "1", "--yes"]), &script).with_code(0).stderr;
-        assert_eq!(log.matches(LIKE_AN_OPTION).count(), warnings, "{password}: {log}");
+        let log =
+            run(&mut console(&["--dev", "1", "--yes"]), &script).with_code(i32::from(refusals > 0)).stderr;
+        assert_eq!(log.matches(REFUSAL).count(), refusals, "{password}: {log}");
     }
 
     let activate = ["--dev", "1", "cluster", "activate", "--password=-env=ADMIN_PW"];
-    assert!(run(&mut cli(&activate), "").with_code(0).stderr.contains(LIKE_AN_OPTION));
+    assert!(run(&mut cli(&activate), "").with_code(1).stdout.contains(REFUSAL));
 }
 
 /// A terminal shows the notes among the output, so a session that was copied from there has them.

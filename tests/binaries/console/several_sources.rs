@@ -74,11 +74,11 @@ fn a_file_keeps_its_later_sessions_and_its_own_setup_file() {
         play(&files, &["-f", "a", "-f", "sub/keys", "-c", "genSymKey -t 31 -s 32 -l k"]).with_code(0);
     assert!(played.stdout.contains("Key Handle: 6"), "{}", played.stdout);
 
-    // The second session begins in global mode, although the first one had no login.
+    // The second session begins in global mode, although the first one had no login. The `quit` ends server mode.
     let again = [("again", "server 0\nquit\n#! tool cloudhsm_mgmt_util\nlistUsers\n")];
     assert_eq!(
         commands(&play(&again, &["-f", "again", "-c", "q"]).with_code(0)),
-        ["server", "listUsers", "q"]
+        ["server", "quit", "listUsers", "q"]
     );
 }
 
@@ -94,14 +94,16 @@ fn warnings(text: &str, options: &[&str]) -> String {
 #[test]
 fn a_file_that_leaves_its_server_selected_for_another_source_gets_a_warning() {
     let warning = "a: warning: server 0 stays selected for b; to reach all servers there, leave server mode with exit\n";
-    for text in ["server 0\nlistUsers\nquit\nexit\n", "server 0", "#! options --timeout 60\nserver 0\n"] {
+    for text in ["server 0\nlistUsers\n", "server 0", "#! options --timeout 60\nserver 0\n"] {
         assert_eq!(warnings(text, &["-fa", "-fb", "-fb"]), warning, "{text}");
         assert_eq!(warnings(text, &["-fb", "-fa"]), "", "{text}");
     }
     assert!(warnings("server 0", &["-fa", "-clistUsers"]).contains("selected for -c;"));
-    assert!(play(&[("a", "server 0\nquit\n")], &["-fa", "-clistUsers"]).stdout.contains("server0>listUsers"));
+    assert!(play(&[("a", "server 0\n")], &["-fa", "-clistUsers"]).stdout.contains("server0>listUsers"));
 
-    for text in ["server 0\nexit\nquit\n", "server 0\n#! options --timeout 60\n", "server -h\n"] {
+    for text in
+        ["server 0\nquit\n", "server 0\nexit\nquit\n", "server 0\n#! options --timeout 60\n", "server -h\n"]
+    {
         assert_eq!(warnings(text, &["-fa", "-fb"]), "", "{text}");
     }
     assert_eq!(warnings("", &["-c", "server 0", "-fb", "-fb"]), "");

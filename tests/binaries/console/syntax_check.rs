@@ -170,7 +170,7 @@ fn names_combine_with_the_other_sources() {
         ("cat wide | check /dev/stdin -f good", 0, ""),
         ("ulimit -n 20; check $(seq 100 | sed s/.*/good/) bad", 1, "bad:1: "),
         ("check /dev/zero", 2, "larger than"),
-        ("check -f good -f bad", 1, "bad:"),
+        ("check -f good -f bad", 0, "also hold for bad: --yes"),
         ("check --dev 1 good", 2, "cannot be used with"),
         // The missing file may be the configuration.
         ("check absent -f good", 0, "warning: absent: "),

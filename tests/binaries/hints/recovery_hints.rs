@@ -53,7 +53,9 @@ fn check_names_the_directive_for_an_option_that_it_lacks() {
         let directive = between(&log, "`", "`").replace('N', "1");
         fs::write(cluster.path("a.txt"), format!("#! cluster 2\nlistUsers\n{directive}\nlistUsers\n"))
             .unwrap();
-        let output = beside(&cluster, "cloudhsm_mgmt_util check --update cluster/a.txt").with_code(0).stdout;
+        let output = beside(&cluster, "cloudhsm_mgmt_util check --update --accept-failures cluster/a.txt")
+            .with_code(0)
+            .stdout;
         assert!(output.contains(effect), "{output}");
     }
 }

@@ -19,7 +19,8 @@ fn a_setup_reports_the_bare_error_of_cloudhsm_cli() {
 #[test]
 fn a_session_that_shows_a_missing_login_ignores_the_pin() {
     let script = "#! setup createUser CU app password1\n#! tool cloudhsm-cli\nkey list\n";
-    let recorded = run(&mut console(&["record", "--dev", "1", "-"]), script).with_code(0).stdout;
+    let recorded =
+        run(&mut console(&["record", "--accept-failures", "--dev", "1", "-"]), script).with_code(0).stdout;
     check("a.transcript", &recorded, &[("CLOUDHSM_ROLE", "crypto-user"), ("CLOUDHSM_PIN", "app:password1")])
         .with_code(0);
 }

@@ -24,19 +24,19 @@ fn an_exit_ends_only_its_own_script_unless_that_fails() {
 }
 
 #[test]
-fn a_failure_above_a_change_of_tool_reaches_the_exit_code() {
+fn a_failure_above_a_change_of_tool_ends_the_script() {
     for (user, code) in [("bob", 0), ("nobody", 1)] {
         let case = Case::new(&format!(
             "loginHSM CO admin password1\ndeleteUser CU {user}\n\
              #! tool key_mgmt_util\n{LOGIN}\ngenSymKey -t 31 -s 16 -l below\n"
         ));
-        assert!(run_translation(&case, &[]).with_code(code).stdout.contains("\"below\""));
+        assert_eq!(run_translation(&case, &[]).with_code(code).stdout.contains("\"below\""), code == 0);
         run_translation(&case.file("second", "listUsers\n"), &["second"]).with_code(code);
     }
 }
 
 #[test]
-fn the_failure_of_an_earlier_file_reaches_the_exit_code() {
+fn the_failure_of_an_earlier_file_ends_the_script() {
     let one_session = format!("{LOGIN}\ngenSymKey -t 31 -s 16 -l second\n");
     let two_sessions = format!("listUsers\n#! tool key_mgmt_util\n{one_session}");
     for (user, second, code) in
@@ -44,32 +44,8 @@ fn the_failure_of_an_earlier_file_reaches_the_exit_code() {
     {
         let case =
             Case::new(&format!("loginHSM CO admin password1\ndeleteUser CU {user}\n")).file("second", second);
-        assert!(run_translation(&case, &["second"]).with_code(code).stdout.contains("\"second\""));
-    }
-}
-
-#[test]
-fn under_sh_e_a_failed_file_keeps_the_next_from_running() {
-    for (user, code) in [("bob", 0), ("nobody", 1)] {
-        let output = run_two_files(user, "sh -e new").with_code(code).stdout;
+        let output = run_translation(&case, &["second"]).with_code(code).stdout;
         assert_eq!(output.contains("\"second\""), code == 0, "{output}");
-    }
-}
-
-#[test]
-fn under_sh_e_a_failed_session_keeps_the_next_of_its_file_from_running() {
-    for (shell, goes_on) in [("sh -e new", false), ("sh new", true)] {
-        let sessions = format!(
-            "loginHSM CO admin password1\ndeleteUser CU nobody\n\
-             #! tool key_mgmt_util\n{LOGIN}\ngenSymKey -t 31 -s 16 -l later\n"
-        );
-        let case = Case::new(&sessions).file("second", "listUsers\n");
-        let new = case.translate(&["second"]).with_code(0).stdout;
-
-        let ran =
-            case.file("new", &new).run(&mut hsmd(&["exec", "--setup", "setup", "--", "sh", "-c", shell]));
-
-        assert_eq!(ran.with_code(1).stdout.contains("\"later\""), goes_on, "{new}");
     }
 }
 
@@ -95,9 +71,9 @@ fn run_two_files(user: &str, caller: &str) -> Exited {
 #[test]
 fn one_file_or_a_shell_script_keeps_the_status_of_the_last_command() {
     let case = Case::new("listUsers\n").file("second", &format!("#!/bin/sh\necho listUsers | {CMU}\n"));
-    for further_scripts in [&[][..], &["second"]] {
+    for (further_scripts, exits) in [(&[][..], 0), (&["second"], 1)] {
         let new = case.translate(further_scripts).with_code(0).stdout;
-        assert!(!new.contains("exit"), "{new}");
+        assert_eq!(new.matches("exit").count(), exits, "{new}");
     }
 }
 

@@ -28,7 +28,7 @@ fn no_command_replaces_a_store() {
         assert!(output.contains(REFUSAL), "{name}: {output}");
         assert_eq!(fs::read(dev.path(name)).unwrap(), before, "{name}");
     }
-    let recorded = play(&["record", "--dev", "1", "-"], "a.backup").stdout;
+    let recorded = play(&["record", "--accept-failures", "--dev", "1", "-"], "a.backup").stdout;
     assert!(recorded.contains(REFUSAL), "{recorded}");
 
     // A familiar name does not make a store.

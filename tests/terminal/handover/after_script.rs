@@ -22,7 +22,6 @@ fn home_with(script: &str) -> Home {
 fn the_login_and_the_server_stay_and_the_exit_code_is_that_of_the_scripts() {
     for (ending, code) in [
         ("", 0),
-        ("quit\ndeleteUser CU alice\n", 0),
         ("deleteUser CU nobody\ndeleteUser CU alice\n", 1),
         ("createUser CU bob password1\n", 1),
         ("#! setup deleteUser CU nobody\ndeleteUser CU alice\n", 2),

@@ -52,7 +52,8 @@ pub(super) struct CheckArguments {
     #[arg(long)]
     update: bool,
 
-    /// With --update, also save commands that fail, even for lack of an answer, and successes in place of saved failures
+    /// With --update, also save commands that fail, even for lack of an answer, and successes in place of saved
+    /// failures
     #[arg(long, requires = "update")]
     accept_failures: bool,
 
@@ -147,6 +148,7 @@ struct Checked {
 #[derive(Default)]
 struct SaidOnce {
     size_note: bool,
+    update_alone: bool,
     failed_start: bool,
 }
 
@@ -409,7 +411,11 @@ impl Checked {
         if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
-        if self.shares_lasting_update && self.case.invites_another_update() {
+        // A later file may have been kept from deleting by this one, so it must not be told to run alone.
+        if self.shares_lasting_update
+            && self.case.invites_another_update()
+            && !mem::replace(&mut said.update_alone, true)
+        {
             self.case.findings.push(FindingKind::UpdateAlone.into());
         }
         report_lines(&self.reports);

@@ -6,7 +6,7 @@ use crate::programs::cloudhsm_mgmt_util::PROGRAM;
 use crate::runner::{Directive, SessionArguments, SessionOptions, code};
 use crate::tools::Tool;
 use crate::tools::cmu::{Mode, Outcome, SyntaxCheck};
-use crate::ui::{self, ConsoleInput, Event, Input, MissingPassword, Question, Reply, Script};
+use crate::ui::{self, ConsoleInput, Event, Input, InputKind, MissingPassword, Reply, Script};
 
 /// The result of one script's check.
 pub(super) struct Verdict {
@@ -24,7 +24,7 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, mut options: Sessio
 
     loop {
         check.caution = options.over(SessionOptions::default()).caution;
-        let outcome = match check.script.read("", Question::BARE_COMMAND) {
+        let outcome = match check.script.read("", InputKind::BARE_COMMAND) {
             Reply::Directive(line) => match Directive::in_line(&line.text) {
                 Some(Directive::Tool(tool, _)) if tool != Tool::Cmu => {
                     note_other_tool(&check, tool);

@@ -6,7 +6,7 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, NodeState, Session, create};
-use crate::ui::{Input, Question};
+use crate::ui::{Input, InputKind};
 use client::keys::copy_to_others;
 use protocol::attribute::{self, Attribute, Value};
 use protocol::key::KeyHandle;
@@ -71,7 +71,7 @@ fn set_on_holders(session: &mut Session<'_>, request: attribute::SetAttribute) -
 
 fn prompt_for_flag(session: &mut Session<'_>) -> Result<u8, Stop> {
     session.print("\t\tThis attribute is defined as a boolean value.\n");
-    let Input::Given(answer) = session.console.ask(VALUE_PROMPT, Question::Text) else {
+    let Input::Given(answer) = session.console.ask(VALUE_PROMPT, InputKind::Text) else {
         return Err(Stop::NoAnswer);
     };
     session.log.note(&format!("{VALUE_PROMPT}{}", answer.trim()));

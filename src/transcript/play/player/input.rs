@@ -1,4 +1,5 @@
-//! Makes the player a [`Console`](crate::ui::Console): when a tool shows a prompt, this file finds the line that answers it.
+//! Makes the player a [`Console`](crate::ui::Console): when a tool shows a prompt, this file finds the line that
+//! answers it.
 //!
 //! A transcript shows each prompt with its input. A Markdown [page](crate::transcript#terms) may leave prompts out. A
 //! page may also give input without prompts, in *run lines*: the block below `#! run`, or a hidden `#! run COMMAND`.
@@ -18,7 +19,7 @@ use crate::transcript::line::{
 };
 use crate::transcript::parsed::Source;
 use crate::ui::{
-    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputStatus, Message, Place, Progress, Question,
+    Audience, ConsoleInput, ConsoleOutput, Event, Input, InputKind, InputStatus, Message, Place, Progress,
     Reader, Reply, Screen,
 };
 
@@ -292,24 +293,24 @@ fn declines(prompt: &str, typed: &str) -> bool {
 /// Several sessions may read from the same player. It returns no directives, but lets its stage run them, because they
 /// also stand between the sessions, and between pieces of output.
 impl<S: Stage> ConsoleInput for &RefCell<Player<S>> {
-    fn read(&mut self, prompt: &str, question: Question<'_>) -> Reply {
+    fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
         let mut player = self.borrow_mut();
-        Reply::Input(match question {
-            Question::Command { editing_prompt, .. } => player.read_command(prompt, editing_prompt),
-            Question::Continuation(_) => {
+        Reply::Input(match kind {
+            InputKind::Command { editing_prompt, .. } => player.read_command(prompt, editing_prompt),
+            InputKind::Continuation(_) => {
                 player.read_input(prompt, LineKind::Continuation).unwrap_or(Input::Ended)
             }
-            Question::Text => player.respond(prompt, &|_| true),
-            Question::Choice { is_answer, is_leftover } => {
+            InputKind::Text => player.respond(prompt, &|_| true),
+            InputKind::Choice { is_answer, is_leftover } => {
                 player.skip_leftovers(is_leftover);
                 player.respond(prompt, is_answer)
             }
-            Question::Password => match player.respond(prompt, &|_| true) {
+            InputKind::Password => match player.respond(prompt, &|_| true) {
                 // With line editing, Ctrl-D at a password prompt only cancels the command.
                 Input::Ended if player.played_as == PlayedAs::Person => Input::Interrupted,
                 input => input,
             },
-            Question::NextSession | Question::Unrun => Input::Ended,
+            InputKind::NextSession | InputKind::Unrun => Input::Ended,
         })
     }
 

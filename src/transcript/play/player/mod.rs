@@ -19,7 +19,7 @@ use std::rc::Rc;
 use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
-use crate::runner::{Decision, Directive, SessionOptions, Trouble};
+use crate::runner::{Decision, Directive, Hazard, SessionOptions};
 use crate::tools::Step;
 use crate::tools::cmu::{self, Caution, OnRefusal};
 use crate::tools::outcome::Outcome;
@@ -242,7 +242,7 @@ impl<S: Stage> Player<S> {
         }
         // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
         if self.journal.log().running.is_some() {
-            if guard.foresee(Trouble::Failure, Step::Delete) != Decision::Run
+            if guard.foresee(Hazard::Failure, Step::Delete) != Decision::Run
                 && self.is_deletion(at)
                 && self.will_fail_unexpectedly_below(at)
             {

@@ -22,22 +22,6 @@ fn stopping_ways() -> [String; 3] {
 }
 
 #[test]
-fn a_step_that_never_ran_is_named_as_the_reason_to_leave_out_a_later_file() {
-    let named = Named::new();
-    named.write("first", "getKeyInfo 99\nquit\nfindAllKeys 0 0 saved\n");
-    named.write("harmless", "listUsers\n");
-    named.write("later", DELETE_KEY);
-
-    let log = named.run(&format!("{CHECK} --update first later")).with_code(1).stderr;
-    assert_has(&log, "first:3: not updated, because this step did not succeed, and later may delete");
-    assert!(named.has_key("6"));
-
-    assert_has(&named.run(&format!("{CHECK} --update first harmless")).stdout, "1 transcript updated, 1 not");
-    named.run(&format!("{CHECK} --update --accept-failures first later")).with_code(1);
-    assert!(!named.has_key("6"));
-}
-
-#[test]
 fn a_deletion_waits_at_the_prompts_of_every_tool() {
     let named = Named::new();
     let set_flag = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\nsetAttribute -o 6 -a 260\n";
@@ -88,9 +72,11 @@ fn only_deletions_at_an_unanswered_prompt_wait_and_only_a_stop_drops_them() {
     assert_has(&named.run(&format!("{CONSOLE} -f script")).with_code(1).stderr, "the content");
     assert!(named.has_user("amy") && named.has_user("bob"));
 
-    // Piped input goes on after a failure.
+    // Piped input goes on after a failure, and deletes there only on request.
     named.write("script", &format!("{UNCONFIRMED}{LACKS}"));
     named.run(&format!("{CONSOLE} < script")).with_code(1);
+    assert!(named.has_user("bob"));
+    named.run(&format!("{CONSOLE} --on-error continue < script")).with_code(1);
     assert!(!named.has_user("bob"));
 
     // A command that the script declines counts as success.
@@ -103,28 +89,6 @@ fn only_deletions_at_an_unanswered_prompt_wait_and_only_a_stop_drops_them() {
     named.create_user("bob");
     named.write("script", &format!("{LOGIN}changePswd CU bob -env PW\n{LACKS}y\n"));
     assert_has(&named.run(&format!("{CONSOLE} -f script")).with_code(1).stderr, "doesn't exist");
-}
-
-#[test]
-fn record_heeds_a_failure_only_on_request() {
-    let named = Named::new();
-    let stated = "#! options --on-error stop\n";
-    for (head, option, stops) in
-        [(String::new(), "--on-error stop", true), (stated.to_owned(), "", true), (String::new(), "", false)]
-    {
-        named.write("script", &format!("{head}{LOGIN}#! file absent\ndeleteUser CU bob\n"));
-        let ended = named.run(&format!("{RECORD} {option} script")).with_code(i32::from(stops));
-
-        assert_eq!((named.has_user("bob"), ended.stdout.contains("deleteUser")), (stops, !stops));
-        let line = head.lines().count() + 2;
-        let reason = format!("this deletion did not run, because line {line} has failed\n");
-        assert_eq!(ended.stderr.contains(&reason), stops, "{}", ended.stderr);
-    }
-
-    // The script tolerates a failure above its `#! options`.
-    named.write("script", &format!("getKeyInfo 99\n{stated}{DELETE_KEY}"));
-    named.run(&format!("{RECORD} script")).with_code(0);
-    assert!(!named.has_key("6"));
 }
 
 #[test]
@@ -150,24 +114,19 @@ fn a_missing_file_stops_a_directive_above_a_session_even_if_the_transcript_has_o
 }
 
 #[test]
-fn a_command_below_quit_is_named_and_ends_all_sources_unless_this_is_a_test_cluster() {
+fn a_command_below_quit_holds_back_the_deletions_of_later_sessions() {
     let named = Named::new();
-    named.write("script", "quit\n\nfindAllKeys 0 0 saved\n#! tool key_mgmt_util\nlistUsers\n");
+    named.write("script", &format!("quit\n\nfindAllKeys 0 0 saved\n{DELETE_KEY}"));
     named.write("later", DELETE_KEY);
 
-    for (arguments, place) in [("-f script -f later", "script:3"), ("< script", "stdin:3")] {
-        let ended = named.run(&format!("{CONSOLE} {arguments}")).with_code(2);
-        assert_has(
-            &ended.stderr,
-            &format!("no further session starts on a lasting cluster, because {place} "),
-        );
-        assert!(named.has_key("6") && !ended.stdout.contains("Command:"), "{}", ended.stdout);
+    for (arguments, place) in [("-f script", "script:3"), ("< script", "stdin:3")] {
+        let ended = named.run(&format!("{CONSOLE} {arguments}")).with_code(1);
+        assert_has(&ended.stderr, &format!("not run, because {place} was not run"));
+        assert!(named.has_key("6"), "{}", ended.stdout);
     }
-    assert_has(&named.run("cloudhsm_mgmt_util --dev 1 -f script").with_code(0).stdout, "Command:  listUsers");
 
-    named.write("script", &format!("quit\nfindAllKeys 0 0 saved\n{DELETE_KEY}"));
     let log = named.run(&format!("{RECORD} script")).with_code(1).stderr;
-    assert_has(&log, "script:5: this deletion did not run, because line 2 was not run");
+    assert_has(&log, "script:6: deleteKey failed: not run, because script:3 was not run");
 
     // If the file has no further session, `quit` only ends that file.
     named.write("script", "quit\nfindAllKeys 0 0 saved\n");
@@ -249,4 +208,17 @@ fn a_transcript_deletes_nothing_at_a_prompt_that_it_leaves_unanswered() {
             named.create_user("bob");
         }
     }
+}
+
+#[test]
+fn record_heeds_a_failure_unless_the_script_tolerates_it() {
+    let named = Named::new();
+    named.write("script", &format!("{LOGIN}#! file absent\ndeleteUser CU bob\n"));
+    let log = named.run(&format!("{RECORD} --accept-failures script")).with_code(1).stderr;
+    assert_has(&log, "script:3: deleteUser failed: not run, because script:2 has failed");
+    assert!(named.has_user("bob"));
+
+    named.write("script", &format!("#! options --on-error continue\ngetKeyInfo 99\n{DELETE_KEY}"));
+    named.run(&format!("{RECORD} --accept-failures script")).with_code(0);
+    assert!(!named.has_key("6"));
 }

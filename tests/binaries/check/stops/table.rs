@@ -214,25 +214,20 @@ impl Case {
 
     /// Returns the shell command that runs the file `first`, and the file `later` if the case has one.
     fn command(self) -> String {
-        let Self(way, step, place, ..) = self;
-        let has_later = place == Place::InLaterFile;
-        // Without `--strict`, a command that fails in a script or in a transcript without output stops no later file.
-        let is_left_out =
-            matches!(step, Step::BelowQuit | Step::NoStart) || (step == Step::LongLine && way.records());
-        let strict = if has_later && !is_left_out && !way.is_page() { "--strict" } else { "" };
-        let files = if has_later { "first later" } else { "first" };
+        let Self(way, _, place, ..) = self;
+        let files = if place == Place::InLaterFile { "first later" } else { "first" };
 
         match way {
-            Way::Pipe => "cloudhsm_mgmt_util $CONFIG --on-error stop < first".to_owned(),
+            Way::Pipe => "cloudhsm_mgmt_util $CONFIG < first".to_owned(),
             Way::File => format!("cloudhsm_mgmt_util $CONFIG -f {}", files.replace(' ', " -f ")),
             Way::Options => {
                 r#"while IFS= read -r line; do set -- "$@" -c "$line"; done < first; cloudhsm_mgmt_util $CONFIG "$@""#
                     .to_owned()
             }
-            Way::KeyToolFile => "key_mgmt_util $CONFIG --on-error stop scriptfile first".to_owned(),
-            Way::Record => "cloudhsm_mgmt_util record --config $CONFIG --on-error stop first".to_owned(),
+            Way::KeyToolFile => "key_mgmt_util $CONFIG scriptfile first".to_owned(),
+            Way::Record => "cloudhsm_mgmt_util record --config $CONFIG first".to_owned(),
             Way::UpdateScript | Way::UpdateTranscript | Way::UpdatePage => {
-                format!("cloudhsm_mgmt_util check --config $CONFIG --update {strict} {files}")
+                format!("cloudhsm_mgmt_util check --config $CONFIG --update {files}")
             }
             Way::CheckPage => format!("cloudhsm_mgmt_util check --config $CONFIG {files}"),
         }
@@ -260,8 +255,7 @@ impl Table {
         file.add_step(step, run, &self.key);
         if place == Place::InLaterFile {
             self.named.write("first", &file.text(line_end));
-            // Under `--strict`, the output that a transcript lacks would stop even the control's deletion.
-            file = File::new(if way == Way::UpdateTranscript { Way::UpdateScript } else { way });
+            file = File::new(way);
         }
 
         if place == Place::InNextSession {
