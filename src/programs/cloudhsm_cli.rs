@@ -34,6 +34,7 @@ use crate::ui::{self, Console, Verbosity};
 #[command(mut_arg("allow_unreachable", |option| option.global(true).help(ALLOW_UNREACHABLE)))]
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 #[command(mut_args = super::help::for_other_tools(&["yes", "on_refusal", "kmu_build", "minimum_nodes"]))]
+#[command(mut_arg("on_error", |option| option.global(true)))]
 struct Arguments {
     /// The configuration file, or a cluster's directory [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
     #[arg(long, value_name = "FILE", global = true, value_parser = config_argument::cli_parser())]

@@ -96,12 +96,13 @@ fn read_and_run(session: &mut dyn Session, guard: &Guard) -> Option<CommandResul
             session.skip_line();
             // Whoever abandons a line with Ctrl-C knows that it has not run.
             let bearing =
-                status.rejected.map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), ""));
+                status.rejected.map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), "", true));
             (CommandResult { outcome: Outcome::Failed, bearing, ..CommandResult::default() }, "…".to_owned())
         }
         Input::Ended => return None,
     };
-    guard.note_result(&result, || session.console().place().ok_or_else(|| typed_name(&line)));
+    let console = session.console();
+    guard.note_result(&result, || console.place().ok_or_else(|| typed_name(&line)));
     Some(result)
 }
 

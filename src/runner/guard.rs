@@ -42,7 +42,7 @@ impl Guard {
         name.clone_into(&mut state.file);
         state.incidents.truncate(1);
         for incident in &mut state.incidents {
-            (incident.hazard, incident.line) = (Hazard::Failure, None);
+            (incident.hazard, incident.line) = (Hazard::EarlierFile, None);
         }
     }
 
@@ -72,32 +72,36 @@ impl Guard {
     }
 
     /// Notes the result of a command. `place` returns the line's place, or else the text of the typed line.
-    pub(super) fn note_result(&self, result: &CommandResult, place: impl FnOnce() -> Result<Place, String>) {
-        let (hazard, is_settled) = match result.bearing {
-            Bearing::Nothing => return,
-            Bearing::Deletions if !result.outcome.is_failure() => return,
-            Bearing::Deletions => (Hazard::Failure, false),
-            Bearing::Login => (Hazard::Login, !result.outcome.is_failure()),
-            Bearing::Selection => (Hazard::Selection, !result.outcome.is_failure()),
-            Bearing::AllServers => (Hazard::Selection, true),
+    pub(super) fn note_result(&self, result: &CommandResult, place: impl Fn() -> Result<Place, String>) {
+        let has_failed = result.outcome.is_failure();
+        let (hazards, is_settled): (&[Hazard], _) = match result.bearing {
+            Bearing::Deletions if has_failed => (&[Hazard::Failure], false),
+            Bearing::Deletions | Bearing::Nothing => return,
+            Bearing::Login => (&[Hazard::Login], !has_failed),
+            Bearing::Selection => (&[Hazard::Selection], !has_failed),
+            Bearing::PerhapsLogin => (&[Hazard::Login, Hazard::Failure], false),
+            Bearing::PerhapsSelection => (&[Hazard::Selection, Hazard::Failure], false),
+            Bearing::AllServers => (&[Hazard::Selection], true),
         };
         let mut state = self.state();
         if is_settled {
-            return state.incidents.retain(|incident| incident.hazard != hazard);
+            return state.incidents.retain(|incident| !hazards.contains(&incident.hazard));
         }
         let was_withheld = result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Withheld);
-        let what = if was_withheld { "was not run" } else { hazard.describe() };
-        state.add(hazard, |file| match place() {
-            Ok(place) => Incident::at(hazard, place, file, what),
-            // An expect script may react to the word "error" in the option's name.
-            Err(typed) => Incident {
-                hazard,
-                line: None,
-                reason: format!(
-                    "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
-                ),
-            },
-        });
+        for &hazard in hazards {
+            let what = if was_withheld { "was not run" } else { hazard.describe() };
+            state.add(hazard, |file| match place() {
+                Ok(place) => Incident::at(hazard, place, file, what),
+                // An expect script may react to the word "error" in the option's name.
+                Err(typed) => Incident {
+                    hazard,
+                    line: None,
+                    reason: format!(
+                        "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
+                    ),
+                },
+            });
+        }
     }
 
     pub(crate) fn note(&self, hazard: Hazard, place: Place) {
@@ -174,7 +178,7 @@ impl Hazard {
     /// Returns what a refusal says about the line.
     fn describe(self) -> &'static str {
         match self {
-            Self::LastCommand | Self::Failure => "has failed",
+            Self::LastCommand | Self::Failure | Self::EarlierFile => "has failed",
             Self::Login => "has failed to log in",
             Self::Selection => "has failed to choose the servers",
             Self::LeftOut => "was not run, or shows another key handle",

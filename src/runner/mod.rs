@@ -50,7 +50,7 @@ pub(crate) use piped::{Driver, Ending, Piped, ScriptEnd, Target};
 pub(crate) use session::{Environment, PinUse, ToolSession};
 pub use setup::Setup;
 pub use start::Preparation;
-pub(crate) use status::{Operator, SessionStatus, code};
+pub(crate) use status::{SessionStatus, code};
 pub use stop::OnError;
 pub(crate) use stop::{CheckMode, Decision, Hazard, Policy};
 

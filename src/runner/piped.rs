@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 
 use super::commands::Finished;
 use super::{
-    Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Operator, Runner, RunnerError,
+    Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Runner, RunnerError,
     SessionOptions, SessionStatus, code, directive, help, run_commands,
 };
 use crate::hsms::{ClustersError, Site};
@@ -77,15 +77,6 @@ enum Stop {
     /// A directive has requested a new session.
     Next(Tool, Option<Site>),
     Failed(DirectiveError),
-}
-
-impl From<Operator> for Driver {
-    fn from(operator: Operator) -> Self {
-        match operator {
-            Operator::Person => Self::Person,
-            Operator::Script => Self::Script,
-        }
-    }
 }
 
 impl Piped {
@@ -241,8 +232,7 @@ impl Piped {
         if let Some(progress) = console.progress().filter(|_| status == SessionStatus::ConsoleLost) {
             progress.note_lost_console();
         }
-        let operator = if self.driver == Driver::Person { Operator::Person } else { Operator::Script };
-        status.report(tool.name(), operator)
+        status.report(tool.name(), self.driver)
     }
 
     /// Warns of the faults that never fired and the chosen numbers that were never taken, and then stops this

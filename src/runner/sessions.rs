@@ -113,7 +113,7 @@ impl Program<'_> {
 
 /// Consumes a line of its descriptor for each `-fd` that a failure has left unrun. In a shell loop, the next run would
 /// otherwise give that password to another user.
-fn skip_unused_passwords(console: &mut dyn Console) {
+pub(crate) fn skip_unused_passwords(console: &mut dyn Console) {
     // If no session has started, the script does not know `quit` yet.
     console.notify(Event::SessionBegins(&Tool::Cmu.session_rules(MissingPassword::Fails)));
     while let Input::Given(line) = console.ask("", InputKind::Unrun) {

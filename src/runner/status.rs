@@ -1,5 +1,6 @@
 //! The status of a finished session, and the program's exit code.
 
+use super::Driver;
 use crate::tools::outcome::Outcome;
 use crate::ui::{self, Console};
 
@@ -18,15 +19,6 @@ pub enum SessionStatus {
     ConsoleLost,
     /// The signal with this number ended the session; the remaining commands were not run.
     Interrupted(i32),
-}
-
-/// The source of the commands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Operator {
-    /// A person. The person has already seen any failed command, so such a failure does not change the exit code.
-    Person,
-    /// A script, which sees only the exit code.
-    Script,
 }
 
 /// Exit codes, which scripts depend on.
@@ -76,20 +68,22 @@ impl SessionStatus {
     /// Returns the program's exit code. If input or output has failed, the session could not say so itself, so this
     /// function reports that on standard error.
     #[must_use]
-    pub fn report(self, program: &str, operator: Operator) -> u8 {
+    pub(crate) fn report(self, program: &str, driver: Driver) -> u8 {
         if self == Self::ConsoleLost {
             let cause =
                 if ui::has_reported_unusable_file() { "" } else { "standard input or output failed; " };
             ui::report(&format!("{program}: {cause}the remaining commands were not run"));
         }
 
-        match (self, operator) {
-            (Self::AllDone, _) | (Self::Unreached | Self::Failed | Self::Partial, Operator::Person) => 0,
-            (Self::Unreached, Operator::Script) => code::UNREACHED,
-            (Self::Failed, Operator::Script) | (Self::ConsoleLost, _) => code::FAILED,
-            (Self::Partial, Operator::Script) => code::PARTIAL,
+        match self {
+            Self::AllDone => 0,
+            // A person has already seen any failed command.
+            Self::Unreached | Self::Failed | Self::Partial if driver == Driver::Person => 0,
+            Self::Unreached => code::UNREACHED,
+            Self::Failed | Self::ConsoleLost => code::FAILED,
+            Self::Partial => code::PARTIAL,
             // Shells report a program that a signal ended as 128 plus the signal's number.
-            (Self::Interrupted(signal), _) => u8::try_from(signal).map_or(u8::MAX, |signal| signal | 128),
+            Self::Interrupted(signal) => u8::try_from(signal).map_or(u8::MAX, |signal| signal | 128),
         }
     }
 }

@@ -47,6 +47,8 @@ pub(crate) enum Hazard {
     Login,
     /// Such a failure of `server` or `exit`, after which commands go to the wrong servers.
     Selection,
+    /// Whatever has held back deletions in an earlier file of the run.
+    EarlierFile,
     /// A line was not run, or a new key has another handle than the file shows.
     LeftOut,
     /// A command has printed something where the file has no output.
@@ -89,10 +91,11 @@ impl Policy {
 /// Decides what happens to a step below a hazard.
 pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
     use Hazard::{
-        Difference, Failure, LastCommand, LeftOut, Login, NewOutput, Regression, Selection, Warning,
+        Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, Regression, Selection,
+        Warning,
     };
 
-    // A file can state that it expects failures. That says nothing about its own mistakes.
+    // A file can state that it expects failures. That says nothing about its own mistakes, or other files.
     let heeds_failures = policy.on_error() != Some(OnError::Continue);
     match (hazard, policy.check, step) {
         (LastCommand, ..) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
@@ -104,7 +107,7 @@ pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
         {
             Decision::Stop
         }
-        (LeftOut, _, Step::Delete) => Decision::Refuse,
+        (EarlierFile | LeftOut, _, Step::Delete) => Decision::Refuse,
         (Failure | Difference, _, Step::Delete) | (Login | Selection, _, Step::Change | Step::Delete)
             if heeds_failures =>
         {
@@ -121,7 +124,7 @@ mod tests {
     use super::OnError::{Continue, Stop};
     use super::*;
 
-    const HAZARDS: [Hazard; 9] = [
+    const HAZARDS: [Hazard; 10] = [
         Hazard::LastCommand,
         Hazard::Failure,
         Hazard::Login,
@@ -131,6 +134,7 @@ mod tests {
         Hazard::Difference,
         Hazard::Regression,
         Hazard::Warning,
+        Hazard::EarlierFile,
     ];
 
     /// Each word is for one of `HAZARDS`, and has the decisions for a read, a change and a deletion.
@@ -138,23 +142,23 @@ mod tests {
     fn the_table_of_decisions() {
         #[rustfmt::skip]
         let table = [
-            // lifetime, command line, file, mode        last fail login sel left new diff regr warn
-            (Program, None, None, None,                  "... ... ... ... ... ... ... ... ..."),
-            (Exec, None, None, Some(Check),              "... ... ... ... ... ... ... ... ..."),
-            (Program, Some(Stop), None, None,            "SSS ... ... ... ... ... ... ... ..."),
-            (Exec, Some(Stop), Some(Continue), None,     "... ... ... ... ... ... ... ... ..."),
-            (DevDir, None, None, None,                   "... ..R .RR .RR ..R ... ..R ... SSS"),
-            (Lasting, None, None, None,                  "... ..R .RR .RR ..R ... ..R ... SSS"),
-            (Lasting, Some(Stop), None, None,            "SSS ..R .RR .RR ..R ... ..R ... SSS"),
-            (Lasting, Some(Continue), None, None,        "... ... ... ... ... ... ... ... ..."),
-            (Lasting, Some(Continue), Some(Stop), None,  "SSS ... ... ... ... ... ... ... ..."),
-            (Lasting, Some(Stop), Some(Continue), None,  "... ... ... ... ..R ... ... ... SSS"),
-            (Lasting, None, None, Some(Check),           "... ..R .RR .RR SSS SSS SSS SSS SSS"),
-            (Lasting, None, None, Some(Update),          "... ..R .RR .RR ..R ... ..R SSS SSS"),
-            (Lasting, None, None, Some(AcceptFailures),  "... ..R .RR .RR ..R ... ..R ... SSS"),
-            (Lasting, None, Some(Continue), Some(Check), "... ... ... ... ..R ... ... ... SSS"),
-            (Lasting, Some(Stop), Some(Continue), Some(Check), "SSS ..R .RR .RR SSS SSS SSS SSS SSS"),
-            (Lasting, Some(Continue), Some(Stop), Some(Check), "... ... ... ... ... ... ... ... ..."),
+            // lifetime, command line, file, mode        last fail login sel left new diff regr warn file
+            (Program, None, None, None,                  "... ... ... ... ... ... ... ... ... ..."),
+            (Exec, None, None, Some(Check),              "... ... ... ... ... ... ... ... ... ..."),
+            (Program, Some(Stop), None, None,            "SSS ... ... ... ... ... ... ... ... ..."),
+            (Exec, Some(Stop), Some(Continue), None,     "... ... ... ... ... ... ... ... ... ..."),
+            (DevDir, None, None, None,                   "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
+            (Lasting, None, None, None,                  "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
+            (Lasting, Some(Stop), None, None,            "SSS ..R .RR .RR ..R ... ..R ... SSS ..R"),
+            (Lasting, Some(Continue), None, None,        "... ... ... ... ... ... ... ... ... ..."),
+            (Lasting, Some(Continue), Some(Stop), None,  "SSS ... ... ... ... ... ... ... ... ..."),
+            (Lasting, Some(Stop), Some(Continue), None,  "... ... ... ... ..R ... ... ... SSS ..R"),
+            (Lasting, None, None, Some(Check),           "... ..R .RR .RR SSS SSS SSS SSS SSS ..R"),
+            (Lasting, None, None, Some(Update),          "... ..R .RR .RR ..R ... ..R SSS SSS ..R"),
+            (Lasting, None, None, Some(AcceptFailures),  "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
+            (Lasting, None, Some(Continue), Some(Check), "... ... ... ... ..R ... ... ... SSS ..R"),
+            (Lasting, Some(Stop), Some(Continue), Some(Check), "SSS ..R .RR .RR SSS SSS SSS SSS SSS ..R"),
+            (Lasting, Some(Continue), Some(Stop), Some(Check), "... ... ... ... ... ... ... ... ... ..."),
         ];
         for (lifetime, given, stated, check, expected) in table {
             let policy = Policy { lifetime, given, stated, check };

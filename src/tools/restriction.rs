@@ -32,6 +32,10 @@ pub(crate) enum Bearing {
     Login,
     /// The line chooses the servers that get the later changes.
     Selection,
+    /// The line is no command. Its author may have meant a login, but also a command on which a deletion relies.
+    PerhapsLogin,
+    /// Like `PerhapsLogin`, for a choice of servers.
+    PerhapsSelection,
     /// The line has chosen all servers, even if it has failed because they were chosen already.
     AllServers,
 }
@@ -48,20 +52,20 @@ impl Restrictions {
 }
 
 impl Bearing {
-    /// Returns the bearing of a line that is no command, by what its author may have meant. `error` is the message,
-    /// which names the commands that the line resembles.
-    pub(crate) fn of_unknown(line: &str, error: &str) -> Self {
+    /// Returns the bearing of a line that is no command, by what its author may have meant. `meant` names the commands
+    /// that the line resembles, and `selects` says whether the tool has a server mode.
+    pub(crate) fn of_unknown(line: &str, meant: &str, selects: bool) -> Self {
         let line = line.trim().to_lowercase();
-        let mentions = |word| line.contains(word) || error.contains(word);
-        if matches!(line.as_str(), "y" | "yes" | "n" | "no" | "r" | "i" | "a" | "b") {
+        let is_selection = |text: &str| selects && (text.contains("server") || text.contains("exit"));
+        match line.as_str() {
             // This is the answer to a prompt that has not appeared.
-            Self::Nothing
-        } else if mentions("server") || mentions("exit") {
-            Self::Selection
-        } else if mentions("login") {
-            Self::Login
-        } else {
-            Self::Deletions
+            "y" | "yes" | "n" | "no" | "r" | "i" | "a" | "b" => Self::Nothing,
+            // A copied prompt, as in `server0> syncKey 6 1`, resembles `server`.
+            _ if is_selection(meant) && !line.contains('>') => Self::Selection,
+            _ if meant.contains("login") => Self::Login,
+            _ if is_selection(&line) || is_selection(meant) => Self::PerhapsSelection,
+            _ if line.contains("login") => Self::PerhapsLogin,
+            _ => Self::Deletions,
         }
     }
 }

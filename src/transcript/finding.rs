@@ -79,15 +79,8 @@ pub(crate) enum FindingKind {
     NoBlock(&'static str),
     #[error("`#! output` continues a block that runs, and there is none above it")]
     NothingToContinue,
-    #[error(
-        "`#! output` would continue the command in line {0}, which does not run; give that its prompt, or write <!-- #! skip --> in place of this directive"
-    )]
-    OutputOfLostStep(usize),
     #[error("`#! skip` cannot skip a part of a block; write <!-- #! skip --> above a block")]
     SkipInBlock,
-    /// A deletion may rely on a step above it that does not run, and the cluster keeps its changes.
-    #[error("nothing was run, because {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
-    DeletionBelowLostStep { gap: Gap, line: usize },
     #[error("nothing was run, because the file has a warning")]
     WarnedAtReading,
     #[error(

@@ -2,7 +2,7 @@
 //! command that does not run.
 //!
 //! A later deletion may rely on what was left out, for example on the export of the key. So on a cluster that keeps its
-//! changes, a gap above a deletion leads to a warning or a refusal.
+//! changes, a gap above a deletion gets a warning, which fails the page.
 
 /// The two halves of the message about a gap: what does not happen, and how the author can correct the page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,19 +17,10 @@ impl Gap {
         what: "this command does not run",
         remedy: "give it its tool's prompt, or write <!-- #! run --> or <!-- #! skip --> above a block of such commands",
     };
-    /// A valid command in prose. The remedy does not offer `#! skip`, which would pass over the prose and skip the next
-    /// block.
-    pub(super) const IN_PROSE: Self =
-        Self { remedy: "put it in a fenced block with its tool's prompt, or reword it", ..Self::LOST_STEP };
     /// A valid command in an HTML `<pre>` element.
     pub(super) const IN_PRE: Self = Self {
         remedy: "put it in a fenced block with its tool's prompt, or write <!-- #! skip --> above its <pre>",
         ..Self::LOST_STEP
-    };
-    /// A `#! skip` with other text between it and the block that it skips.
-    pub(super) const DISTANT_SKIP: Self = Self {
-        what: "this `#! skip` passes over other text",
-        remedy: "move it right above the block that it skips, or remove it",
     };
     /// A line that selects another configuration for a tool.
     pub(super) const OTHER_CLUSTER: Self = Self {

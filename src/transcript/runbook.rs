@@ -162,14 +162,6 @@ impl Runbook {
         filled
     }
 
-    /// Reports a page's first lost step, such as a valid command that does not run, if a deletion follows. The deletion
-    /// may rely on that step, for example on the export of the key.
-    pub(crate) fn deletion_below_lost_step(&self, given: &[String], cluster: ClusterKind) -> Option<Finding> {
-        let (lost, gap) = self.page.as_ref()?.unsafe_below?;
-        let line = self.deletions(given, cluster).into_iter().find(|line| *line > lost)?;
-        Some(FindingKind::DeletionBelowLostStep { gap, line }.at(lost))
-    }
-
     /// Returns the warnings that are known before anything runs. `deletions` has the numbers of the lines that would
     /// delete something for good.
     pub(crate) fn warnings(&self, deletions: &[usize]) -> Vec<Finding> {
@@ -267,7 +259,6 @@ impl Prepared<'_> {
             runner,
         );
         player.played_as = played_as;
-        player.evaluation.has_lost_step = page.as_ref().is_some_and(|page| page.has_lost_step);
         Protection::assume_directories(form.assumes_directories());
 
         let mut bare = sessions::play(player, turns, runner, pause).map_err(|mut error| {

@@ -53,9 +53,7 @@ impl FindingKind {
             | Self::MisspeltPrompt { .. }
             | Self::NoBlock(_)
             | Self::NothingToContinue
-            | Self::OutputOfLostStep(_)
             | Self::SkipInBlock
-            | Self::DeletionBelowLostStep { .. }
             | Self::WarnedAtReading
             | Self::NeedsShell
             | Self::InShellCommand

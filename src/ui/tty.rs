@@ -257,6 +257,11 @@ impl Tty {
         retry_on_intr(|| poll(&mut input, timeout.as_ref())).is_ok_and(|ready| ready > 0)
     }
 
+    /// Returns how many bytes can be read at once.
+    pub(super) fn unread_bytes(&self) -> usize {
+        super::type_ahead::unread_bytes(&self.input)
+    }
+
     /// Writes the whole text. After a failed write, the terminal counts as lost.
     pub(super) fn write(&self, text: &str) {
         let mut rest = text.as_bytes();

@@ -8,10 +8,9 @@ use testutils::terminal::Session;
 fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
     let cluster = Cluster::populated(2);
     let console = format!("{} {}", quoted(program_path("cloudhsm_mgmt_util")), quoted(cluster.config()));
-    for (line, ending) in
-        [(console.clone(), "\r"), (console.clone(), "\r\n"), (format!("{console} | tee /dev/null"), "\r")]
-    {
-        let mut session = Session::start(&["sh".to_owned(), "-c".to_owned(), line], "xterm");
+    let behind_tee = format!("{console} | tee /dev/null");
+    for (line, ending) in [(&console, "\r"), (&console, "\r\n"), (&behind_tee, "\r"), (&behind_tee, "\r\n")] {
+        let mut session = Session::start(&["sh".to_owned(), "-c".to_owned(), line.clone()], "xterm");
         session.wait_for(PROMPT);
         session.send(&format!("loginHSM CO admin {PASSWORD}{ending}"));
         session.wait_for("success on server 1");
@@ -23,8 +22,8 @@ fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
         );
         session.wait_for(PROMPT);
 
-        // An expect script need not wait for the prompt.
-        session.send(&format!("nonsense{ending}"));
+        // An expect script need not wait for the prompt, and may send an answer ahead.
+        session.send(&format!("nonsense{ending}y{ending}"));
         session.wait_for("Unknown command");
         session.send(&format!("deleteUser CU bob{ending}"));
         session.wait_for("deleteUser success on server 1");

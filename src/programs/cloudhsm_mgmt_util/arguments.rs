@@ -58,7 +58,7 @@ pub(super) struct Arguments {
     pub(super) all_members: bool,
 
     #[command(flatten)]
-    script: ScriptOptions,
+    pub(super) script: ScriptOptions,
 
     /// After -c and -f, even if they fail, show the prompt in the same session; needs a terminal
     ///

@@ -27,7 +27,7 @@ use config::ConfigFiles;
 use super::error::{ProgramError, exit};
 use super::generate::{Artifact, ManualSection, generate};
 use crate::runner::handover::Handover;
-use crate::runner::sessions::Program;
+use crate::runner::sessions::{Program, skip_unused_passwords};
 use crate::runner::{ToolSession, code};
 use crate::tools::Tool;
 use crate::tools::cmu::COMMANDS;
@@ -52,7 +52,7 @@ pub fn main() -> ExitCode {
         (Some(Subcommands::Translate(translate)), _) => (translate.run(), code::WRONG),
         (None, Some(artifact)) => (print_artifact(artifact).map(|()| 0), code::FAILED),
         (None, None) if arguments.syntax_check => (Ok(syntax_check::run(&arguments)), code::WRONG),
-        (None, None) => (run(&arguments), code::WRONG),
+        (None, None) => (run(&arguments).inspect_err(|_| skip_passwords(&arguments)), code::WRONG),
     };
     exit(PROGRAM, result, error_code)
 }
@@ -110,6 +110,12 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         // There is no exit code yet: the session goes on to read its commands.
         None
     }))
+}
+
+/// Consumes the passwords of a script that could not start.
+fn skip_passwords(arguments: &Arguments) {
+    let language = Tool::Cmu.language(&CompletionData::default());
+    skip_unused_passwords(&mut ui::script_of(arguments.script.open_leniently(), &language));
 }
 
 /// Returns the definition of the command line, from which its documentation is generated.

@@ -62,6 +62,15 @@ impl ScriptOptions {
         }
         Ok(sources)
     }
+
+    /// Opens the parts that can be read without waiting, and leaves out the others.
+    pub(super) fn open_leniently(&self) -> Vec<Source> {
+        let open = |part: &Part| match part {
+            Part::Commands(commands) => Some(Source::options(text_of(commands), 0)),
+            Part::File(path) => path.is_file().then(|| Source::file(path).ok())?,
+        };
+        self.0.iter().filter_map(open).collect()
+    }
 }
 
 /// Joins the values of consecutive `-c` options into lines.

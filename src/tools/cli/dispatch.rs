@@ -122,10 +122,11 @@ impl Session<'_> {
             self.console.print(&split_triggers_in_tip(reader, text, tip.as_deref()));
         }
 
-        // Only the first word counts, because a label or a name may contain any word.
         let first_word = line.split_whitespace().next().unwrap_or_default();
         let meant = nearest(first_word, first_words()).unwrap_or_default();
-        self.result.bearing = Bearing::of_unknown(first_word, meant);
+        // A label or a name may contain any text, so elsewhere in the line only the whole word counts.
+        let word = line.split([' ', '\t', '>']).find(|word| *word == "login").unwrap_or(first_word);
+        self.result.bearing = Bearing::of_unknown(word, meant, false);
         let summary = error.summary(line);
         self.console.report_failure(&summary.message);
         self.result.error = Some(summary);

@@ -41,7 +41,7 @@ impl tools::Session for Session<'_> {
             }
             Err(unknown) => {
                 report_unknown_command(self, &unknown, word, line);
-                self.result.bearing = Bearing::of_unknown(line, &unknown.without_word());
+                self.result.bearing = Bearing::of_unknown(line, &unknown.without_word(), true);
                 ("", Outcome::Failed)
             }
         };

@@ -40,7 +40,7 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
             };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-            session.result.bearing = Bearing::of_unknown(&line, &unknown.without_word());
+            session.result.bearing = Bearing::of_unknown(&line, &unknown.without_word(), false);
             return Outcome::Failed;
         }
     };

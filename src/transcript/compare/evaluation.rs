@@ -53,8 +53,6 @@ pub(crate) struct Evaluation {
     pub(crate) has_new_failure: bool,
     /// Whether a page shows the whole banner of a tool.
     pub(crate) has_whole_banner: bool,
-    /// Whether the file is a page with a warning about a valid command that does not run.
-    pub(crate) has_lost_step: bool,
     /// Whether a command other than `quit` has run. A hidden command (`#! run COMMAND`) counts only if the page shows
     /// its output.
     pub(crate) has_command: bool,
@@ -82,7 +80,6 @@ impl Evaluation {
             invented_answers: Vec::new(),
             has_new_failure: false,
             has_whole_banner: false,
-            has_lost_step: false,
             is_on_test_cluster: false,
             has_command: false,
             withheld_explanations: Vec::new(),
@@ -337,8 +334,7 @@ impl Evaluation {
 
         if kind == FailureKind::Expected {
             log.guard.excuse(command.number);
-        }
-        if kind == FailureKind::Regression {
+        } else if kind == FailureKind::Regression {
             log.guard.note_line(Hazard::Regression, command.number);
             self.findings.extend(shell_explanation(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
@@ -346,9 +342,8 @@ impl Evaluation {
             }
         }
         let reason = reason(command, &printed, self.form);
-        if kind != FailureKind::Expected || (differs && !shows_cause(&expected, &printed, &reason)) {
-            self.has_new_failure = true;
-        }
+        self.has_new_failure |=
+            kind != FailureKind::Expected || (differs && !shows_cause(&expected, &printed, &reason));
         self.failures.push(Failure { number: command.number, reason, kind });
     }
 

@@ -67,7 +67,7 @@ impl Reader {
 
             let number = indices.start + 1;
             if sets_variable(line, &["export"], CONFIG_VARIABLE) {
-                self.page.note_unsafe_below(number, Gap::OTHER_CLUSTER);
+                self.page.gaps.push((number, Gap::OTHER_CLUSTER));
             }
             // Below `#! run`, a line such as `export CLOUDHSM_ROLE=admin` types nothing, but `check` does apply it, so
             // it is no gap. Of the lines that get here, only those have `Source::RunBlock`.
@@ -114,14 +114,6 @@ fn is_meant_as_start(start: &Invocation<'_>, place: LinePlace) -> bool {
 }
 
 impl Page {
-    /// Records that no deletion below the line with this number is safe. Only the topmost line is kept. The numbers are
-    /// compared, because the lines of a block are not reported from top to bottom.
-    pub(super) fn note_unsafe_below(&mut self, number: usize, gap: Gap) {
-        if self.unsafe_below.is_none_or(|(first, _)| number < first) {
-            self.unsafe_below = Some((number, gap));
-        }
-    }
-
     /// Records a line that starts a tool with the configuration `named`. If an earlier line has used another
     /// configuration, the page may switch clusters here.
     ///
@@ -136,7 +128,7 @@ impl Page {
             earlier.is_some() && named.is_some() && !directories(old).eq(directories(new))
         };
         if self.starts.iter().any(differs) {
-            self.note_unsafe_below(number, Gap::OTHER_CLUSTER);
+            self.gaps.push((number, Gap::OTHER_CLUSTER));
         } else if !self.starts.contains(&(tool, named.clone())) {
             self.starts.push((tool, named));
         }

@@ -1,11 +1,10 @@
 //! Finds *lost steps*: valid commands in a page that `check` neither runs, nor compares as output, nor was told to
 //! skip. An example is `deleteUser CU bob` without a prompt, in a block without `#! run`.
 //!
-//! This is guesswork, so it leads to a warning or to the refusal of a page, and never to a command that runs.
+//! This is guesswork, so it leads to a warning, which fails the page, and never to a command that runs.
 
 use std::ops::Range;
 
-use super::LeftOut;
 use super::element::CodeBlock;
 use super::placeholders::accepts_with_samples;
 use super::reader::Reader;
@@ -27,40 +26,9 @@ impl Reader {
             let is_unread =
                 file_lines.iter().all(|line| matches!(line.parsed.kind, LineKind::Blank | LineKind::Comment));
             if is_unread && is_command_in_any_form(&lines.text, block.place()) {
-                self.lose_step(lines.indices.start, block.start, Gap::LOST_STEP);
+                self.page.warnings.push(FindingKind::LostStep(Gap::LOST_STEP).at(lines.indices.start + 1));
             }
         }
-    }
-
-    /// Warns of a line of prose that resembles a step. If the line has a valid command, it also makes the deletions
-    /// below it unsafe, because they may rely on that command.
-    pub(super) fn warn_of_prose(&mut self, index: usize) {
-        self.page.warnings.push(FindingKind::LikeStep.at(index + 1));
-        if self
-            .layout
-            .lines
-            .get(index)
-            .is_some_and(|line| is_command_in_any_form(&line.saved.replace('`', ""), Place::Prose))
-        {
-            self.page.has_lost_step = true;
-            self.page.note_unsafe_below(index + 1, Gap::IN_PROSE);
-        }
-    }
-
-    /// Warns of the lost step in the line with this index, and records that deletions below it are unsafe. The step is
-    /// also listed as left out, unless its line or its whole block is in that list already. `block_start` is the index
-    /// of the block's first line.
-    pub(super) fn lose_step(&mut self, index: usize, block_start: usize, gap: Gap) {
-        let mut left_out_in_block =
-            self.page.left_out.iter().rev().take_while(|(number, _)| *number > block_start);
-        if !left_out_in_block.any(|(number, what)| *number == index + 1 || matches!(what, LeftOut::Block(_)))
-        {
-            self.page.left_out.push((index + 1, LeftOut::Step));
-        }
-        self.page.warnings.push(FindingKind::LostStep(gap).at(index + 1));
-        self.page.has_lost_step = true;
-        self.page.note_unsafe_below(index + 1, gap);
-        self.last_lost = Some(index);
     }
 }
 

@@ -69,12 +69,8 @@ pub(super) use reader::read;
 pub(crate) struct Page {
     /// What does not run, with the number of its first line.
     pub(crate) left_out: Vec<(usize, LeftOut)>,
-    /// The number of the first line that makes every deletion below it unsafe, and the reason. An example is a valid
-    /// command that does not run, which may be the export of the key. On a cluster that keeps its changes, `check`
-    /// refuses a page that deletes a key or a user below this line.
-    pub(super) unsafe_below: Option<(usize, Gap)>,
-    /// The milder gaps: code that is left out although no `#! skip` or `#! shell` says so, with the number of its first
-    /// line. On a cluster that keeps its changes, a gap above a deletion gets a warning.
+    /// Code that is left out although no `#! skip` or `#! shell` says so, with the number of its first line. On a
+    /// cluster that keeps its changes, a gap above a deletion gets a warning.
     pub(super) gaps: Vec<(usize, Gap)>,
     /// The numbers of the lines that stand above their block's first prompt, in order. These lines are compared as more
     /// output of the block above, although they may be a caption or a shell command.
@@ -92,8 +88,6 @@ pub(crate) struct Page {
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,
-    /// Whether one of the warnings is of a valid command that does not run.
-    pub(super) has_lost_step: bool,
     /// The values that `#! var` gives to placeholders.
     pub(super) variables: Vec<Assignment>,
     /// Whether a comment has `#! cluster`, valid or not.
@@ -123,8 +117,6 @@ pub(crate) enum LeftOut {
     /// A code block without a prompt, and its language.
     Block(Option<String>),
     ShellCommand,
-    /// A valid command that does not run, unless it is already counted as a `Block` or a `ShellCommand`.
-    Step,
     /// What follows `#! skip`.
     Skipped,
 }

@@ -54,8 +54,6 @@ pub(super) struct Reader {
     pub(super) is_skip_distant: bool,
     /// The index of the last command or `#! file` that runs.
     pub(super) last_command: Option<usize>,
-    /// The index of the last lost step, which is a valid command that does not run although it is not skipped.
-    pub(super) last_lost: Option<usize>,
     /// The index of the last skipped element that has a command.
     pub(super) last_skipped: Option<usize>,
     /// The index of the last line that has a directive in a comment.
@@ -118,7 +116,6 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         pending: None,
         is_skip_distant: false,
         last_command: None,
-        last_lost: None,
         last_skipped: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
@@ -180,12 +177,7 @@ impl Reader {
                 self.is_skip_distant = true;
             }
             Element::Code(block) => self.read_block(&block),
-            Element::Preformatted(first, _) => {
-                // Note the block as a gap, unless one of its steps is already listed as left out.
-                if self.page.left_out.last().is_none_or(|(number, _)| *number <= first) {
-                    self.page.gaps.push((first + 1, Gap::PRE));
-                }
-            }
+            Element::Preformatted(first, _) => self.page.gaps.push((first + 1, Gap::PRE)),
             Element::Heading(_) => {}
             Element::UnreadDirective(index) => {
                 self.page.quotes_test = true;
@@ -207,8 +199,9 @@ impl Reader {
                         self.page.has_bare_step = true;
                     }
                     match finding {
-                        Some(FindingKind::LostStep(gap)) => self.lose_step(index, index, gap),
-                        Some(FindingKind::LikeStep) => self.warn_of_prose(index),
+                        Some(warning @ (FindingKind::LostStep(_) | FindingKind::LikeStep)) => {
+                            self.page.warnings.push(warning.at(index + 1));
+                        }
                         Some(error) => self.fail(index, error),
                         None => {}
                     }
@@ -313,16 +306,11 @@ impl Reader {
             return self.find_lost_steps(block);
         }
 
-        if mode == Mode::Output && !begins_anew(block) {
-            // The output belongs to the nearest command above it. If that command is skipped or lost, there is nothing
-            // to compare the output with.
-            if self.last_skipped > self.last_command.max(self.last_lost) {
-                self.page.warnings.push(FindingKind::SkippedOutput.at(index + 1));
-                return self.leave_out_skipped(block.start);
-            }
-            if let Some(lost) = self.last_lost.filter(|lost| Some(*lost) > self.last_command) {
-                return self.fail(index, FindingKind::OutputOfLostStep(lost + 1));
-            }
+        // The output belongs to the nearest command above it. If that command is skipped, there is nothing to compare
+        // the output with.
+        if mode == Mode::Output && !begins_anew(block) && self.last_skipped > self.last_command {
+            self.page.warnings.push(FindingKind::SkippedOutput.at(index + 1));
+            return self.leave_out_skipped(block.start);
         }
 
         let has_start =

@@ -9,7 +9,6 @@ use super::element::{Element, Stray};
 use super::lost_step::has_command_in_any_form;
 use super::reader::{Mode, Reader, has_command_prompt};
 use crate::transcript::finding::FindingKind;
-use crate::transcript::gap::Gap;
 
 impl Reader {
     /// Applies a pending `#! skip` to an element. Returns `true` if the caller must not read the element.
@@ -26,7 +25,6 @@ impl Reader {
         }
         if self.is_skip_distant {
             self.page.warnings.push(FindingKind::DistantSkip(element.start() + 1).at(index + 1));
-            self.page.note_unsafe_below(index + 1, Gap::DISTANT_SKIP);
         }
         self.pending = None;
         self.leave_out_skipped(element.start());

@@ -10,7 +10,7 @@ use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
 use crate::hsms::Unused;
 use crate::runner::Runner;
-use crate::tools::outcome::{CommandResult, Outcome, Unstable};
+use crate::tools::outcome::{CommandResult, Unstable};
 use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::words;
@@ -91,12 +91,8 @@ impl Playback {
             UnmatchedOutput::all(&log, &findings, &evaluation.last_matches, &mut wildcards);
 
         // Even without a command, a run may have checked something: a transcript may have run `#! setup`, and a
-        // Markdown page may show the whole startup banner of a tool. But if all commands of a page are left out by
-        // mistake, its banner is not what the page was meant to check. Here, unlike in `has_command`, a hidden command
-        // counts even if the page does not show its output.
-        let has_any_command = log.commands.iter().any(|command| command.result.outcome != Outcome::Quit);
-        let banner_counts = evaluation.has_whole_banner && (has_any_command || !evaluation.has_lost_step);
-        let has_other_check = if form.counts_setup() { log.has_set_up } else { banner_counts };
+        // Markdown page may show the whole startup banner of a tool.
+        let has_other_check = if form.counts_setup() { log.has_set_up } else { evaluation.has_whole_banner };
         let text = new_text(&changes);
         // Building the mask takes longer than the run. The report of a clean run quotes no line, and so needs no mask.
         let is_clean = !differ(&changes) && unplayed.is_empty() && evaluation.failures.is_empty();

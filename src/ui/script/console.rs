@@ -1,16 +1,14 @@
 //! Makes a script a [`Console`](crate::ui::Console): each kind of input and of message.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::mem;
 use std::rc::Rc;
-use std::time::Duration;
 
 use super::{EchoedBy, Origin, Progress, Script, UnlessDirective};
 use crate::ui::diagnostics::report_advice;
 use crate::ui::line::{RawLine, is_directive, starts_with_hash};
 use crate::ui::line_rules::is_spaced_comment;
-use crate::ui::signals::has_input;
-use crate::ui::type_ahead::TypeAhead;
+use crate::ui::type_ahead::{TypeAhead, unread_bytes};
 use crate::ui::{
     Audience, ConsoleInput, ConsoleOutput, Event, Input, InputKind, InputStatus, Message, NoEcho, Place,
     Reader, Reply, StandardInput,
@@ -57,7 +55,7 @@ impl<R: Read, W: Write> ConsoleInput for Script<R, W> {
                 self.is_in_command = !self.is_quitting;
             }
             Event::CommandEnds => self.is_in_command = false,
-            Event::Failed => self.watch_terminal(|it, has_input| it.note_failure(has_input)),
+            Event::Failed => self.watch_terminal(|it, waiting| it.note_failure(waiting)),
             Event::Halted => {
                 self.progress.note_session_end();
                 self.passwords.begun = None;
@@ -101,7 +99,7 @@ impl<R: Read, W: Write> ConsoleOutput for Script<R, W> {
     fn show(&mut self, message: Message<'_>) {
         match message {
             Message::Text(text) | Message::List(text) => {
-                self.watch_terminal(|it, has_input| it.before_output(has_input));
+                self.watch_terminal(|it, waiting| it.before_output(waiting));
                 self.write(|output| output.print(text));
             }
             Message::Record(make) => self.write(|output| output.record(make)),
@@ -125,7 +123,7 @@ impl<R: Read, W: Write> ConsoleOutput for Script<R, W> {
 
 impl<R: Read, W: Write> Script<R, W> {
     fn read_command_line(&mut self, prompt: &str) -> UnlessDirective<Input<String>> {
-        self.watch_terminal(|it, has_input| it.before_command(has_input));
+        self.watch_terminal(|it, waiting| it.before_command(waiting));
         self.progress.note_reading();
         let input = self.read_command(prompt)?;
         self.command_line_number = self.line_number;
@@ -170,10 +168,11 @@ impl<R: Read, W: Write> Script<R, W> {
     }
 
     /// If the lines are typed, calls `update` with the function that looks for waiting input.
-    fn watch_terminal(&mut self, update: impl FnOnce(&mut TypeAhead, &dyn Fn(Duration) -> bool)) {
+    fn watch_terminal(&mut self, update: impl FnOnce(&mut TypeAhead, &dyn Fn() -> usize)) {
         if self.echoed_by == EchoedBy::Terminal {
-            let is_buffered = self.has_pushed_back() || !self.input.buffer().trim().is_empty();
-            update(&mut self.type_ahead, &|timeout| is_buffered || has_input(timeout));
+            // A line that was put back is a command, whose length does not matter.
+            let held = if self.has_pushed_back() { usize::MAX } else { self.input.buffer().trim().len() };
+            update(&mut self.type_ahead, &|| held.saturating_add(unread_bytes(io::stdin())));
         }
     }
 }

@@ -229,7 +229,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             Input::Given(_) if self.is_quitting => self.progress.note_end(),
             Input::Given(line) if self.is_blank(line) => {}
             Input::Given(_) | Input::Interrupted => {
-                self.progress.note_command(self.place_of(self.line_number).shown())
+                self.progress.note_command(self.place_of(self.line_number).shown());
             }
         }
     }

@@ -26,7 +26,7 @@ impl ConsoleInput for Terminal {
     fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
         match kind {
             InputKind::Command { state, editing_prompt } => {
-                self.type_ahead.before_command(|timeout| self.keyboard.has_text(timeout));
+                self.type_ahead.before_command(|| self.keyboard.waiting_bytes());
                 self.rejected_line = None;
                 self.read_command_line(if self.has_screen() { editing_prompt } else { prompt }, state, "")
             }
@@ -53,7 +53,7 @@ impl ConsoleInput for Terminal {
                 }
             }
             Event::Failed => {
-                self.type_ahead.note_failure(|timeout| self.keyboard.has_text(timeout));
+                self.type_ahead.note_failure(|| self.keyboard.waiting_bytes());
                 self.stop_paste();
             }
             Event::CommandBegins | Event::CommandEnds | Event::Halted => {}
@@ -86,7 +86,7 @@ impl ConsoleInput for Terminal {
 impl ConsoleOutput for Terminal {
     fn show(&mut self, message: Message<'_>) {
         if matches!(message, Message::Text(text) | Message::List(text) if !text.is_empty()) {
-            self.type_ahead.before_output(|timeout| self.keyboard.has_text(timeout));
+            self.type_ahead.before_output(|| self.keyboard.waiting_bytes());
         }
         match message {
             Message::Text(text) => {

@@ -90,11 +90,9 @@ impl Keyboard {
         !self.ahead.is_empty() || !self.held_paste.is_empty() || self.tty.has_input(Duration::ZERO)
     }
 
-    /// Returns whether more than line endings has been typed ahead, or any input arrives within `timeout`.
-    pub(super) fn has_text(&self, timeout: Duration) -> bool {
-        self.ahead.iter().any(|byte| !byte.is_ascii_whitespace())
-            || !self.held_paste.is_empty()
-            || self.tty.has_input(timeout)
+    /// Returns how many bytes have been typed ahead.
+    pub(super) fn waiting_bytes(&self) -> usize {
+        self.ahead.len() + self.held_paste.len() + self.tty.unread_bytes()
     }
 
     /// Waits for the terminal's reply to a query, and removes it from the typed input. Returns whether it arrived in

@@ -32,7 +32,7 @@ fn a_new_password_that_is_a_slip_is_refused() {
 fn each_run_of_a_shell_loop_gets_its_own_line_of_a_descriptor() {
     on_lasting_cluster(
         1,
-        r#"printf 'first123\r\nsecond123\r\nthird123\r\nfourth123\r\nfifth123\r\n' > passwords
+        r#"printf 'first123\r\nsecond123\r\nthird123\r\nfourth123\r\nfifth123\r\nsixth123\r\nseventh1\r\neighth12\r\n' > passwords
         echo 'createUser CU u4 -fd 3' > file
         {
             co 'createUser CU u1 -fd 3'
@@ -40,8 +40,11 @@ fn each_run_of_a_shell_loop_gets_its_own_line_of_a_descriptor() {
             co 'createUser CU u3 -fd 3'
             hsmd stop prod; fails cloudhsm_mgmt_util prod -c listUsers -f file; hsmd start prod
             co 'createUser CU u5 -fd 3'
+            fails cloudhsm_mgmt_util prod -c 'createUser CU u6 -fd 3' -f absent
+            fails cloudhsm_mgmt_util absent -f file
+            co 'createUser CU u8 -fd 3'
         } 3< passwords
-        co 'loginHSM CU u1 first123' 'loginHSM CU u3 third123' 'loginHSM CU u5 fifth123'"#,
+        co 'loginHSM CU u1 first123' 'loginHSM CU u3 third123' 'loginHSM CU u5 fifth123' 'loginHSM CU u8 eighth12'"#,
     );
 }
 

@@ -31,6 +31,13 @@ fn a_failed_export_keeps_its_key_in_every_tool_and_source() {
         # The rule spans the files of one run.
         head -3 script > first; sed 3d script > second
         ends 1 'not run, because first:3 has failed' cloudhsm_mgmt_util check --update --config prod first second
+        sed -i '1i #! options --on-error continue' second
+        ends 1 'not run, because first:3 has failed' cloudhsm_mgmt_util check --update --config prod first second
+
+        # A later login settles only a line that was certainly meant as one.
+        login='loginHSM -u CU -s alice -env PW'
+        printf '%s\n' "$login" 'exSymKy -k 7 -w 6 -out login.key' "$login" 'deleteKey -k 7' > lines
+        ends 1 'not run, because stdin:2 has failed' key_mgmt_util prod < lines
         kmu getKeyInfo -k 7
 
         ends 1 'Cfm3DeleteKey returned: 0x00' pipe --on-error continue"#;
@@ -39,7 +46,7 @@ fn a_failed_export_keeps_its_key_in_every_tool_and_source() {
 
 #[test]
 fn nothing_changes_below_a_failed_login_or_selection_until_it_is_settled() {
-    let script = r#"for failed in 'server 7' server1 'aws-cloudhsm>server 1' 'sevrer 1' $'server 0\nexti' \
+    let script = r#"for failed in 'server 7' server1 'use-server 1' 'sevrer 1' $'server 0\nexti' \
             $'server 0\nexit now' 'loginHSM CO nobody -env PW' 'lognHSM'; do
             write "$CO" "$failed" 'createUser CU dave -env PW' listUsers
             for way in $WAYS; do ends 1 'createUser failed: not run, because' $way; done
@@ -57,9 +64,18 @@ fn nothing_changes_below_a_failed_login_or_selection_until_it_is_settled() {
         printf '%s\n' 'loginHSM -u CU -s alice -env PW' 'loginHSM -u CU -s nobody -env PW' \
             'genSymKey -t 31 -s 32 -l key' findKey > lines
         ends 1 'Total number of keys present 0' key_mgmt_util prod < lines
-        printf '%s\n' 'login --username nobody --role admin --password officer123' \
-            'user create --username dave --role crypto-user --password crypto12' > lines
-        ends 1 'not run, because stdin:1 has failed to log in' cloudhsm-cli --config prod interactive < lines"#;
+        printf '%s\n' 'loginHSM -u CU -s alice -env PW' 'findKy -l webserver' 'genSymKey -t 31 -s 32 -l key' > lines
+        ends 1 'Symmetric Key Created' key_mgmt_util prod < lines
+        for head in '' 'cloudhsm-cli ' 'aws-cloudhsm >'; do
+            printf '%s\n' "${head}login --username nobody --role admin --password officer123" \
+                'user create --username dave --role crypto-user --password crypto12' > lines
+            ends 1 'not run, because stdin:1 has failed to log in' cloudhsm-cli --config prod interactive < lines
+        done
+
+        for copied in 'server0>syncUser bob 1' 'server0> syncUser bob 1'; do
+            write "$CO" 'server 0' "$copied" exit 'deleteUser CU bob'
+            ends 1 'deleteUser failed: not run, because stdin:3' pipe
+        done"#;
     on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
 }
 

@@ -146,7 +146,7 @@ fn a_step_may_be_skipped_commented_out_or_mentioned() {
         (format!("<!--\n{FAILING}\n\n{}-->", fenced(FAILING)), "nothing"),
         (format!("`{FAILING}` fails.\n\nCommand: whatever you like"), "nothing"),
         ("```yaml\nCommand: deleteKey\n```".to_owned(), "1 block without a prompt"),
-        (fenced("aws cloudhsm list-hsms\nserver 0"), "1 block without a prompt"),
+        (fenced("aws cloudhsm list-hsms"), "1 block without a prompt"),
     ] {
         let page = Page::new(format!("---\nCommand: findKey\n---\n{HEAD}{text}\n\n{GOOD}"));
         assert_has(&page.report(&[], 0), &format!("ran 1 command; left out {left_out}\n"));

@@ -99,11 +99,11 @@ fn an_option_within_its_name_does_not_hide_a_deletion() {
 fn the_summary_and_the_report_name_the_line_that_prevents_the_update() {
     let lasting = Lasting::new();
     let script = format!("{LOGIN}{FAILURE}{DELETION}");
-    for text in [with_prompts("aws-cloudhsm>", &script), script, format!("{LOGIN}quit\nlistUsers\n")] {
-        let ended =
-            lasting.run("check --update --accept-failures --junit -", &[&Kept::new(&text)]).with_code(1);
-        assert_has(&ended.stderr, "kept:3\n1 transcript not updated");
-        assert_has(&ended.stdout, r#"line="3""#);
+    let below_quit = format!("{LOGIN}quit\nlistUsers\n");
+    for (text, line) in [(with_prompts("aws-cloudhsm>", &script), 2), (script, 2), (below_quit, 3)] {
+        let ended = lasting.run("check --update --junit -", &[&Kept::new(&text)]).with_code(1);
+        assert_has(&ended.stderr, &format!("kept:{line}\n1 transcript not updated"));
+        assert_has(&ended.stdout, &format!(r#"line="{line}""#));
         assert!(!ended.stdout.contains(":1: differs"), "{}", ended.stdout);
     }
 }

@@ -126,7 +126,8 @@ fn reports_name_the_first_problem_its_reason_and_a_harmless_file_name() {
 fn a_login_before_activation_gets_one_hint() {
     const HINT: &str = "the cluster is not activated";
     let script = "loginHSM CO admin password1\nloginHSM CO admin password1\n";
-    let recorded = run(&mut console(&["record", "--dev", "1", "-"]), script).with_code(0);
+    let recorded =
+        run(&mut console(&["record", "--accept-failures", "--dev", "1", "-"]), script).with_code(0);
     assert_eq!(recorded.stderr.matches(HINT).count(), 1, "{}", recorded.stderr);
     assert_eq!(check(&[Kept::new(&recorded.stdout).path()]).with_code(0).stderr, "");
     for login in [

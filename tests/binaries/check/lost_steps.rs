@@ -75,7 +75,7 @@ fn the_output_of_a_lost_step_is_not_overwritten() {
     {
         let page = Page::with(&format!("{blocks}<!-- #! output -->\n{output}"));
         let before = page.text();
-        assert_has(&page.report(&["--update"], 2), "`#! output` would continue the command in line 13");
+        assert_has(&page.report(&["--update"], 2), "page.md:13: warning: this command does not run");
         assert_eq!(page.text(), before);
     }
     let output = fenced("loginHSM success on server 0(10.0.0.1)\n...");

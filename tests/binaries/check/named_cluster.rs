@@ -37,7 +37,7 @@ fn nothing_deletes_a_key_whose_export_has_failed_or_not_run() {
         for (step, options, message) in [
             (FAILING_EXPORT, "", "stopped here"),
             (FAILING_EXPORT, "--update", "stopped here"),
-            ("exSymKey -k 6 -w 4 -out saved.key", "", "nothing was run, because this command does not run"),
+            ("exSymKey -k 6 -w 4 -out saved.key", "", "warning: this command does not run"),
             ("ssh vault save-key", "--strict", "deletes a key or a user"),
         ] {
             let page = [fenced(LOGIN), fenced(step), deletion.clone(), fenced("Command: listUsers")].concat();

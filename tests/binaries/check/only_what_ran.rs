@@ -38,8 +38,13 @@ fn no_command_runs_from_inside_a_shell_command() {
         ("if [ -f x ]; then\n  cd x\nfi\nlistUsers", 0),
         ("for name in a b; do cd $name; done\nlistUsers", 0),
         ("cd x &&\ncd y\nlistUsers", 0),
+        ("cd x && {\nlistUsers", 2),
+        ("time for i in 1 2; do\nlistUsers\ndone", 2),
+        ("cat \"a; if b\" '<< c' $((1<<2))\nlistUsers", 0),
+        ("cat <<\\END\nEND\ncat <<END>x\nEND\nlistUsers", 0),
+        ("for i in 1; do cd; done>x\nif cat \" #\"; then cd; fi\nlistUsers", 0),
     ] {
-        let head = "<!-- #! shell if fi for while do done cd cat END -->\n<!-- #! run -->\n\n";
+        let head = "<!-- #! shell time if fi for while do done cd cat END -->\n<!-- #! run -->\n\n";
         let report = Page::with(&format!("{head}{}", fenced(block))).report(&[], code);
         assert_eq!(report.contains("stands inside a shell's"), code == 2, "{report}");
     }

@@ -90,8 +90,7 @@ fn a_failure_for_another_reason_is_new() {
 
         let edited = Kept::new(&file.read().replace(old, new));
 
-        check(&["--update", edited.path()]).with_code(1);
-        assert_has(&check(&["--update", "--accept-failures", edited.path()]).with_code(0).stderr, EXPECTS);
+        assert_has(&check(&["--update", edited.path()]).with_code(0).stderr, EXPECTS);
     }
 }
 

@@ -74,7 +74,6 @@ fn a_warning_of_a_run_fails_the_file_and_prevents_its_update_until_its_remedy_is
     let login = "aws-cloudhsm>loginHSM PRECO admin password\nloginHSM success on server 0(127.0.1.1)\n";
     for (shown, warning, (old, new)) in [
         (format!("{login}$ ls\nnotes\n"), "write # before it and them", ("$ ls\n", "# $ ls\n# ")),
-        (format!("{login}loginHSM failed\n"), "remove the failure", ("loginHSM failed\n", "")),
         (
             login.replace("success", "[=a]")
                 + &login

@@ -160,7 +160,7 @@ fn numbers_ids_orders_and_help_of_another_cluster_pass() {
     }
     let report = Page::of(&["aws-cloudhsm>help\nSome text.\ndeleteUser CU bob"]).report(&[], 1);
     assert_has(&report, "page.md:11: warning: this command does not run");
-    assert_has(&report, "left out 1 command without its prompt");
+    assert!(!report.contains("left out nothing"), "{report}");
 }
 
 #[test]

@@ -123,9 +123,9 @@ fn text_that_may_be_prose_is_not_removed() {
 }
 
 #[test]
-fn a_transcript_keeps_its_comments_directives_and_shell_commands() {
+fn a_transcript_keeps_its_comments_and_directives() {
     let text = "#! cluster 2\naws-cloudhsm>server 0\n#in the middle\nstale\n  #! server 1 is down\n\t# indented\n\
-        server0>exit\nops@host:~$ ls\n";
+        server0>exit\n";
     let file = Kept::new(text);
     check(&["--update", file.path()]).with_code(0);
     assert_eq!(

@@ -6,7 +6,6 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::process::{Exited, program_path, run};
 
-
 /// Runs a line of bash in the cluster's directory, where `console` starts the console with `--yes`.
 fn bash(cluster: &Cluster, line: &str) -> Exited {
     let mut shell = clean_command("bash");

@@ -23,11 +23,6 @@ impl CheckArguments {
         let played = match (&file.runbook, file.saved.kind()) {
             (Some(runbook), _) => {
                 let prepared = runbook.prepare(&self.values, hsms.kind())?;
-                if hsms.has_safety_stops()
-                    && let Some(error) = runbook.deletion_below_lost_step(&self.values, hsms.kind())
-                {
-                    return Err(vec![error]);
-                }
                 self.refuse_warnings(hsms, file)?;
                 if !runbook.has_sessions() {
                     return Ok(Playback::default());
@@ -59,17 +54,11 @@ impl CheckArguments {
         };
 
         played.map_err(|error| {
-            // If a directive has failed, the file has run only up to that line. Later files may rely on the rest, so on
-            // a cluster that keeps its changes, the whole run stops.
-            let stops = matches!(error.kind, FindingKind::Directive { .. })
-                && hsms.has_safety_stops()
-                && !self.accept_failures;
-            let stop = stops.then_some(Finding { line: error.line, kind: FindingKind::Stopped });
             let has_run_partly =
                 matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
             let note = (has_run_partly && self.update && hsms.kind().is_lasting())
                 .then(|| FindingKind::RanOnLastingCluster.into());
-            [error].into_iter().chain(stop).chain(note).collect()
+            [error].into_iter().chain(note).collect()
         })
     }
 

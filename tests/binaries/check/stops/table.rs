@@ -344,9 +344,9 @@ impl File {
                 self.command(CONSOLE, pick("createUser CU half -env PW", "changePswd CU alice -env PW"));
                 self.answer(CONFIRMATION, "y");
             }
-            (Step::MissingPassword, Run::Failing) => self.command(CONSOLE, "loginHSM CO carol -hpswd"),
+            (Step::MissingPassword, Run::Failing) => self.command(CONSOLE, "createUser CU zed -hpswd"),
             (Step::FailureBeforePrompt, Run::Failing) => {
-                self.command(CONSOLE, "loginHSM CO admin -hpswd surplus");
+                self.command(CONSOLE, "createUser CU zed -hpswd surplus");
                 if self.way.is_page() {
                     self.answer("Enter password:", "");
                 }
