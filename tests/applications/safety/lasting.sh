@@ -40,6 +40,10 @@ ends() {
     fi
 }
 
-trap 'for cluster in */; do hsmd stop "$cluster" >/dev/null 2>&1 || :; done' EXIT
+stop_all() {
+    for cluster in */; do hsmd stop "$cluster" >/dev/null 2>&1 || :; done
+}
+
+trap stop_all EXIT
 hsmd start prod >/dev/null
 co 'createUser CU alice crypto12' 'createUser CU bob crypto12' 'createUser CU carol crypto12' >/dev/null
