@@ -104,7 +104,7 @@ impl Argument {
         Self { need: Need::Optional, ..self }
     }
 
-    /// Makes the argument an [override](Need::Override).
+    /// Makes the argument an override, which lifts a refusal on purpose.
     #[must_use]
     pub const fn overriding(self) -> Self {
         Self { need: Need::Override, ..self }
