@@ -3,14 +3,14 @@
 use std::sync::OnceLock;
 
 use hsm::{
-    Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, User,
-    UserName, Verdict, Work, WorkOutput,
+    Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, Stamper,
+    User, UserName, Verdict, Work, WorkOutput,
 };
 use hsmd::engine::compute::compute;
 use hsmd::storage::vault::Vault;
 use protocol::certificate::Certificate;
 use protocol::key::{Curve, KeySpec};
-use protocol::message::{OperationId, Round};
+use protocol::message::{OperationId, Round, Terms};
 use protocol::user::MAX_USERS;
 use protocol::user::{ListUsers, UserId, UserType};
 use protocol::{Reply, Request};
@@ -88,16 +88,17 @@ impl World {
 
     fn decide(&self, request: &Request, caller: SessionId, round: Round) -> Decision {
         let mut worked = None;
+        let stamper = Stamper::new(1);
         for _ in 0..3 {
             let now = 1_000_000 * u64::from(self.sent);
-            let env = env(now, worked.as_ref());
+            let env = env(now, worked.as_ref(), &stamper);
             let decision = self.hsm.decide(request, round, caller, &env);
             match &decision.verdict {
                 Verdict::Needs(work) if round != Round::Rehearse => worked = Some(self.work(work, request)),
                 Verdict::Needs(_) | Verdict::Reply(_) | Verdict::Refused(_) => return decision,
             }
         }
-        self.hsm.decide(request, round, caller, &env(0, worked.as_ref()))
+        self.hsm.decide(request, round, caller, &env(0, worked.as_ref(), &stamper))
     }
 
     /// Does the daemon's work. A password is its own hash, and random numbers are predictable.
@@ -162,8 +163,17 @@ fn same(one: &protocol::user::UserRow, other: &protocol::user::UserRow) -> bool 
     one.user_type == other.user_type && one.name.eq_ignore_ascii_case(&other.name)
 }
 
-fn env(now: u64, worked: Option<&WorkOutput>) -> Env<'_> {
-    Env { now, members: &[], max_connections: 1, certificates: certificates(), worked, keys: &[] }
+fn env<'a>(now: u64, worked: Option<&'a WorkOutput>, stamper: &'a Stamper) -> Env<'a> {
+    static TERMS: Terms = Terms { keys: Vec::new(), reservation: None, context: None };
+    Env {
+        now,
+        members: &[],
+        max_connections: 1,
+        certificates: certificates(),
+        worked,
+        terms: &TERMS,
+        stamper,
+    }
 }
 
 /// Returns placeholder certificates of an HSM that has an owner. They are never parsed.

@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use client::cluster::{Cluster, Dial};
 use client::interrupt::Interrupt;
 use files::config::Config;
-use hsm::{KeyState, Version};
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::init::{self, Names, NewCluster, identity};
 use hsmd::provisioning::member;
@@ -142,16 +141,18 @@ impl Members {
         }
     }
 
-    /// Returns the version of a key on a running HSM; `None` also if its deletion has settled.
-    pub(crate) async fn version(&self, node: u32, handle: KeyHandle) -> Option<Version> {
+    /// Returns whether a running HSM has a key, as opposed to its tombstone; `None` also if that has settled.
+    pub(crate) async fn exists(&self, node: u32, handle: KeyHandle) -> Option<bool> {
         let engine = self.hsms[node as usize].as_ref().unwrap().engine().unwrap();
-        engine.snapshot().await.unwrap().version(handle)
+        let hsm = engine.snapshot().await.unwrap();
+        let key = hsm.compared_keys().find(|key| key.handle == handle)?;
+        Some(hsm.record(key)?.exists())
     }
 
     /// Returns how many keys an HSM has.
     pub(crate) async fn keys(&self, node: u32) -> usize {
         let engine = self.hsms[node as usize].as_ref().unwrap().engine().unwrap();
-        engine.snapshot().await.unwrap().versions().count()
+        engine.snapshot().await.unwrap().token_keys().count()
     }
 
     /// Waits until a key's state satisfies a predicate on all running HSMs. Meanwhile it must never exist on those in
@@ -160,16 +161,15 @@ impl Members {
         &self,
         handle: KeyHandle,
         without: &[u32],
-        predicate: impl Fn(Option<KeyState>) -> bool,
+        predicate: impl Fn(Option<bool>) -> bool,
     ) {
         let start = Instant::now();
         loop {
             let mut all_match = true;
             for node in 0..u32::try_from(self.hsms.len()).unwrap() {
                 if self.hsms[node as usize].is_some() {
-                    let state = self.version(node, handle).await.map(|version| version.state);
-                    let exists = state.is_some_and(|state| state != KeyState::DELETED);
-                    assert!(!exists || !without.contains(&node), "the key is back on {node}");
+                    let state = self.exists(node, handle).await;
+                    assert!(state != Some(true) || !without.contains(&node), "the key is back on {node}");
                     all_match &= predicate(state);
                 }
             }

@@ -2,7 +2,6 @@
 
 use std::time::{Duration, Instant};
 
-use hsm::KeyState;
 use protocol::key::{DeleteKey, KeyHandle};
 use protocol::user::{CreateUser, DeleteUser, ListUsers, UserType};
 use testutils::bulk_keys::generate_keys;
@@ -15,15 +14,15 @@ use crate::members::Members;
 /// The maximum size of a cluster.
 const MAX_HSMS: u32 = 32;
 
-fn is_deleted(state: Option<KeyState>) -> bool {
-    state == Some(KeyState::DELETED)
+fn is_deleted(state: Option<bool>) -> bool {
+    state == Some(false)
 }
 
-fn exists(state: Option<KeyState>) -> bool {
-    state.is_some_and(|state| state != KeyState::DELETED)
+fn exists(state: Option<bool>) -> bool {
+    state == Some(true)
 }
 
-fn is_unknown(state: Option<KeyState>) -> bool {
+fn is_unknown(state: Option<bool>) -> bool {
     state.is_none()
 }
 
@@ -99,7 +98,7 @@ async fn a_deletion_that_a_removed_member_has_not_seen_is_forgotten_and_the_key_
     members.run(2).await;
     sleep(Duration::from_secs(2)).await;
     for node in [0, 1] {
-        assert_eq!(members.version(node, handle).await, None);
+        assert_eq!(members.exists(node, handle).await, None);
     }
 }
 
@@ -115,7 +114,7 @@ async fn a_member_made_of_an_older_backup_brings_back_nothing_that_was_deleted_s
     members.wait(handle, &[], is_unknown).await;
     // The two members learn of the new one at different times.
     members.run(joins).await;
-    assert!(members.version(joins, handle).await.is_some(), "from the backup");
+    assert!(members.exists(joins, handle).await.is_some(), "from the backup");
     members.set_members(&[0, 1, joins]);
     members.wait(handle, &[0, 1], is_unknown).await;
     members.wait(kept, &[], exists).await;

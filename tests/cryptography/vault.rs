@@ -232,6 +232,8 @@ fn copied(key: &NewKey) -> CopiedObject {
         shared_with: vec![(UserType::Cu, "bob".to_owned())],
         m_value: 0,
         approved: 0,
+        has_encrypted: false,
+        withdrawn: Vec::new(),
         properties: Default::default(),
     })
 }

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::panic, reason = "a test fails by panicking")]
 
 mod damage;
+mod replication;
 mod trust;
 
 use std::env;
@@ -348,22 +349,18 @@ fn a_stored_p224_key_signs_as_it_did() {
 }
 
 /// The backup has the history as that release encoded it, and the store has the events from which this release derives
-/// it. If the two differed, HSMs of the two releases would not recognize each other's operations.
+/// it. If the two differed, a member that was behind at the upgrade would be taken for one that had diverged.
 #[test]
-fn the_operations_in_a_history_keep_their_encoding() {
-    let fixture = Fixture::of("2fb7fbe");
-    let history = |hsm: &hsm::Hsm| hsm.offer(&[KeyHandle(6)]).remove(0).past;
-    let backup = fixture.path("data/stopped.backup");
-    let encoded = history(&Backup::read(&backup, &key_file(&backup)).unwrap().hsm);
-    assert_eq!(
-        (encoded.changes, encoded.versions.len()),
-        (2, 4),
-        "each change has a version and an operation"
-    );
+fn a_snapshot_and_the_events_before_it_convert_to_the_same_records() {
+    for release in ["c224223", "9bece5c", "2fb7fbe", "4069609"] {
+        let fixture = Fixture::of(release);
+        let backup = fixture.path("data/stopped.backup");
+        let of_snapshot = Backup::read(&backup, &key_file(&backup)).unwrap().hsm;
+        let (_, of_events) = Store::open_to_read(&fixture.path("cluster/hsm0/hsm.redb")).unwrap();
 
-    let (_, replayed) = Store::open_to_read(&fixture.path("cluster/hsm0/hsm.redb")).unwrap();
-
-    assert_eq!(history(&replayed), encoded);
+        let key = of_events.key_ref(KeyHandle(6)).unwrap();
+        assert_eq!(of_events.record(key).unwrap(), of_snapshot.record(key).unwrap(), "{release}");
+    }
 }
 
 #[test]

@@ -79,7 +79,8 @@ fn send_in(round: Round, request: &Request, owner: Option<OwnerCertificates>) ->
         max_connections: 9,
         certificates: &certificates,
         worked: None,
-        keys: &[],
+        terms: &Default::default(),
+        stamper: &hsm::Stamper::new(1),
     };
     match Hsm::default().decide(request, round, SessionId(1), &env).verdict {
         Verdict::Reply(reply) => Ok(reply),

@@ -20,9 +20,9 @@ fn a_login_from_before_close_sessions_is_not_restored_after_a_restart() {
     let earlier = member.send(ALICE, 0, GetTicket).unwrap();
     member.world.now = 10_000_000;
     member.send(OFFICER, 1, EndSessions { user_type: UserType::Cu, name: "alice".to_owned() }).unwrap();
-    member.kill().unwrap();
+    member.restart();
     let later = member.send(ALICE, 0, GetTicket).unwrap();
-    member.kill().unwrap();
+    member.restart();
     assert_eq!(join(&mut member, earlier), Err(Refusal::LoginEnded));
     assert_eq!(join(&mut member, later), Err(Refusal::LoginFailure), "the client may give the password");
     member.world.now = 20_000_000;

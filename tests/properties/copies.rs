@@ -8,7 +8,7 @@ use protocol::second_factor::{Digest, GetDigest, Purpose, SignedDigests};
 use protocol::session::Login;
 use protocol::user::UserType;
 use protocol::{Operation, Refusal, Secret};
-use wire::frame::{decode, encode};
+use wire::frame::encode;
 
 use crate::approvals::with_two_keys;
 use crate::key_users::{AES, ALICE, BOB, Simulation, id};
@@ -117,5 +117,5 @@ impl InUse {
 
 /// Returns the state that a restart would load.
 fn stored(hsm: &Hsm) -> Hsm {
-    decode(&encode(hsm).unwrap()).unwrap()
+    Hsm::from_snapshot(&encode(&hsm.snapshot()).unwrap()).unwrap()
 }

@@ -76,7 +76,7 @@ const COPIES: [(&str, Copying); 6] = [
         copy
     }),
     ("a replica", |sim, key| {
-        let offered = sim.world.hsm.offer(&[key]);
+        let offered = Vec::from_iter(sim.world.hsm.offer(sim.world.hsm.key_ref(key).unwrap()));
         move_to_clone(sim);
         let events = sim.world.hsm.replicate_keys(offered, 0).events;
         sim.world.apply(events);

@@ -7,7 +7,7 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::HEXLOWER;
 use hsm::audit::{AuditRecord, KeyField, Opcode};
-use hsm::{EVENTS, Event, Hsm, MutualTlsChange, SNAPSHOT, SessionId, StoredFormatError};
+use hsm::{EVENTS, Event, History, Hsm, MutualTlsChange, SNAPSHOT, SessionId, StoredFormatError};
 use protocol::attribute::{Attribute, Value};
 use protocol::key::{
     Curve, DeleteKey, GenerateByTemplate, GenerateKey, KeyHandle, KeySpec, Lifetime, Template,
@@ -120,15 +120,15 @@ fn changes_keep_their_order() {
     }
 }
 
-/// Members of different releases compare these bytes.
+/// Earlier releases stored a key's history in these bytes.
 #[test]
-fn the_past_of_a_key_is_as_other_members_have_it() {
+fn the_past_of_a_key_is_read_in_every_format() {
     let mut sim = Simulation::new();
     let handle = sim.generate_aes(ALICE);
+    let key = sim.world.hsm.key_ref(handle).unwrap();
     sim.send(ALICE, DeleteKey { handle }).unwrap();
-    let past = sim.world.hsm.offer(&[handle]).pop().unwrap().past;
     let expected = "0101002ee86eb672d4795cc6bc82417de283f00107";
-    assert_eq!(hex(&past), expected);
+    let past: History = decode(&bytes(expected)).unwrap();
     let followed = Event::BareKeyFollowed { handle, key: None, past: past.clone() };
     assert_eq!(hex(&followed), format!("170600{expected}"));
     assert_eq!(hex(&Event::KeyReplicated { handle, key: None, past }), format!("260600{expected}"));
@@ -138,7 +138,6 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
     let fifth = format!("{fourth}00");
     let sixth = format!("{fifth}00");
     // Earlier formats have the deletion's version, but no tombstone.
-    let snapshot = format!("{fourth}000200000100");
     for earlier in [
         format!("02{second}"),
         format!("03{third}"),
@@ -150,12 +149,44 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
         format!("08{fourth}00{}", "0200000100"),
         format!("08{fourth}0000"),
     ] {
-        assert!(Hsm::read_snapshot(&bytes(&earlier)).is_ok_and(|hsm| hex(&hsm.snapshot()) == snapshot));
+        let read = Hsm::read_snapshot(&bytes(&earlier)).unwrap();
+        assert_eq!((hex(&read), read.compared_keys().count()), (hex(&sim.world.hsm), 0));
     }
     let ninth = format!("{fourth}00030000010003010006b7e83caadf1aefca6fda45d1cd33557401");
-    assert_eq!(hex(&sim.world.hsm.snapshot()), ninth);
-    let read = Hsm::read_snapshot(&bytes(&format!("09{ninth}")));
-    assert!(read.is_ok_and(|hsm| hex(&hsm.snapshot()) == ninth));
+    let read = Hsm::read_snapshot(&bytes(&format!("09{ninth}"))).unwrap();
+    assert_eq!(Vec::from_iter(read.compared_keys()), [key], "the deletion is not settled");
+    assert!(!read.record(key).unwrap().exists());
+}
+
+/// Snapshots and events hold these bytes, and members compare their hashes.
+#[test]
+fn records_and_their_events_keep_their_bytes() {
+    let replay = crate::sequences::play("0 unshare bob; 0 label x; 0 template 1; 0 deleteUser carol");
+    let hsm = replay.members[0].hsm();
+    let key = hsm.key_ref(KeyHandle(6)).unwrap();
+    let record = Box::new(hsm.record(key).unwrap().into_owned());
+    let (name, dots) = hsm.deleted_users().next().map(|(name, dots)| (name.clone(), dots.clone())).unwrap();
+    let events = [
+        Event::RecordJoined { key, record },
+        Event::SharesEnded { name, dots },
+        Event::TombstonesSettled(vec![key]),
+        Event::KeyLost(key),
+        Event::KeyHasEncrypted(key.handle),
+        Event::CredentialsStamped { id: UserId(3), stamp: 9 },
+    ];
+
+    assert_eq!(
+        events.each_ref().map(hex),
+        [
+            "2e069ace5846f1505742bfbf56008b06521b010000000b000800000900000a00000b00000c00000d00000e0000140000170001000203626f62\
+         01d00f0080aaf0d3f4afeebc37b8170178000000000000000101080001000000",
+            "2f056361726f6c0188270080aaf0d3f4afeebc37",
+            "3001069ace5846f1505742bfbf56008b06521b",
+            "31069ace5846f1505742bfbf56008b06521b",
+            "3206",
+            "330309",
+        ]
+    );
 }
 
 /// Checks what createUser stores: the user, the response for retries with the credentials given, and the audit record.
@@ -163,6 +194,8 @@ fn the_past_of_a_key_is_as_other_members_have_it() {
 fn the_stores_format_is_the_first_releases() {
     let mut world = World::new();
     world.create_users(1);
+    // The first release had no stamps.
+    world.history.last_mut().unwrap().retain(|event| !matches!(event, Event::CredentialsStamped { .. }));
     let user = "0302040106757365725f300870617373776f72640000";
     let response = "080304ace486ca393f3f9a70de9d05377bdc60cb4862b88d407aef11a64c944389ed0504\
         01030870617373776f726400";
@@ -230,8 +263,9 @@ fn a_history_and_a_snapshot_of_the_first_release_are_read() {
     assert_eq!(hex(&events), history);
     let read: Hsm = decode(&bytes(snapshot)).unwrap();
     assert_eq!(hex(&read), snapshot);
-    let mut replayed = Hsm::default();
-    events.iter().for_each(|event| replayed.apply(event));
+    let mut replay = hsm::Replay::default();
+    replay.apply(&bytes(&format!("01{history}"))).unwrap();
+    let replayed = replay.finish();
     // Replay also records that the deleted key's value was trusted, which the first release did not.
     assert_eq!(hex(&replayed), snapshot.replace("0703000000", "078380808008000000"));
 }
@@ -351,9 +385,9 @@ fn hex(message: &impl Serialize) -> String {
 #[test]
 fn terms_follow_their_call() {
     let keys = vec![KeyRef { handle: KeyHandle(6), identity: [7; 16] }];
-    let terms = Terms { keys, reservation: Some(Reservation::Release) };
+    let terms = Terms { keys, reservation: Some(Reservation::Release), context: None };
     let frame = bytes(&format!("004302{}", hex(&terms)));
-    assert_eq!(hex(&terms), format!("0106{}0102", "07".repeat(16)));
+    assert_eq!(hex(&terms), format!("0106{}010200", "07".repeat(16)));
     let (call, read) = wire::frame::decode_call(&frame).unwrap();
     assert_eq!((call.request.name(), read), ("SearchKeys", terms));
 }

@@ -11,6 +11,7 @@ use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, OFFICER, Simulation};
 use crate::keys::key_template;
+use crate::members::copy_of;
 
 fn templates() -> KeyTemplates {
     KeyTemplates { wrap: vec![(Attribute::Encrypt, Value::Byte(1))], unwrap: Vec::new() }
@@ -37,7 +38,7 @@ fn create(sim: &mut Simulation, bits: u8) -> (KeyHandle, KeyProperties) {
 }
 
 fn properties_on(hsm: &Hsm, handle: KeyHandle) -> KeyProperties {
-    hsm.offer(&[handle]).pop().unwrap().key.unwrap().properties
+    copy_of(hsm, handle).unwrap().properties
 }
 
 #[test]
@@ -54,27 +55,39 @@ fn properties_survive_events_snapshots_copies_and_replication() {
         let stored = |events: &[Event]| Event::read_stored(&encode(&(EVENTS, events)).unwrap()).unwrap();
         sim.world.history[before..].iter().for_each(|events| replayed.apply_all(&stored(events)));
         let restored = Hsm::read_snapshot(&encode(&(SNAPSHOT, sim.world.hsm.snapshot())).unwrap()).unwrap();
-        member.apply_all(&stored(&member.replicate_keys(sim.world.hsm.offer(&[handle]), 0).events));
+        let key = sim.world.hsm.key_ref(handle).unwrap();
+        member.apply_all(&stored(&member.replicate_keys(Vec::from_iter(sim.world.hsm.offer(key)), 0).events));
         for hsm in [&replayed, &restored, &member] {
             assert_eq!(properties_on(hsm, handle), expected);
-            assert_eq!(hsm.version(handle), sim.world.hsm.version(handle));
+            assert_eq!(hsm.record(key), sim.world.hsm.record(key));
         }
-        states.push(member.version(handle));
+        states.push(member.record(key).unwrap().hash());
 
         let object = sim.mask(ALICE, handle).unwrap();
         let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
         assert_eq!(properties_on(&sim.world.hsm, copy), expected);
-        assert_eq!(object.0[0], [0, 2, 3, 3, 4][usize::from(bits.min(4))], "the variant of the encoding");
+
+        // Earlier releases wrote the first variant that could hold the key's properties.
+        let key = copy_of(&sim.world.hsm, handle).unwrap();
+        let templates = expected.templates.as_deref();
+        let earlier = match bits {
+            0 => encode(&(0_u8, &key)),
+            1 => encode(&(2_u8, &key, templates.unwrap())),
+            2 | 3 => encode(&(3_u8, &key, templates)),
+            _ => encode(&(4_u8, &key, &expected)),
+        };
+        let Ok(hsm::CopiedObject::Key(read)) = decode(&earlier.unwrap()) else { panic!("it is a key") };
+        assert_eq!((read.properties, read.has_encrypted), (expected, key.attributes.may_have_encrypted()));
     }
     states.sort();
     states.dedup();
-    assert_eq!(states.len(), 8, "each property is part of a key's version");
+    assert_eq!(states.len(), 8, "each property is part of a key's record");
 }
 
 #[test]
 fn the_events_of_earlier_releases_give_the_same_key() {
     let mut sim = Simulation::new();
-    let mut earlier = sim.world.hsm.clone();
+    let mut earlier = hsm::Replay::from_snapshot(&encode(&(1_u8, &sim.world.hsm)).unwrap()).unwrap();
     let (handle, expected) = create(&mut sim, 3);
     let key = sim.world.history.iter().flatten().find_map(|event| match event {
         Event::KeyCreated { key, .. } => Some(key.clone()),
@@ -84,9 +97,8 @@ fn the_events_of_earlier_releases_give_the_same_key() {
     let copied = Event::KeyTemplatesCopied { handle, templates: templates() };
     // The second copy of the key keeps the properties of the first.
     let events = vec![bare.clone(), copied, Event::KeyCameFrozen(handle), bare];
-    earlier.apply_all(&decode::<Vec<Event>>(&encode(&events).unwrap()).unwrap());
-    assert_eq!(properties_on(&earlier, handle), expected);
-    assert_eq!(earlier.version(handle), sim.world.hsm.version(handle));
+    earlier.apply(&encode(&(2_u8, events)).unwrap()).unwrap();
+    assert_eq!(properties_on(&earlier.finish(), handle), expected);
 }
 
 #[test]

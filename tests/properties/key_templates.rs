@@ -142,10 +142,7 @@ fn copies_have_the_templates_and_an_older_copy_does_not_remove_them() {
     let again =
         InsertKey { object: older.clone(), place: HandleChoice::SameHandle, existing: OnConflict::Replace };
     assert_eq!(sim.send(ALICE, again), Ok(InsertOutcome::Equal(key)));
-    // An officer's copy replaces the key completely, so that it is the same everywhere.
     sim.insert(OFFICER, &older, HandleChoice::SameHandle).unwrap();
-    assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle: key }), Ok(KeyTemplates::default()));
-    sim.insert(OFFICER, &object, HandleChoice::SameHandle).unwrap();
     assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle: key }), Ok(own));
 }
 

@@ -15,7 +15,7 @@ use protocol::user::{CreateUser, UserId, UserType};
 use protocol::wrap::{UnwrapKey, WrapKey};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Refusal, Reply, Request, Secret};
-use wire::frame::{decode, encode};
+use wire::frame::encode;
 
 use crate::expected_keys::{ExpectedKeys, OFFICER, OWNERS, listed};
 use crate::key_users::{ALICE, Simulation};
@@ -40,13 +40,13 @@ proptest! {
         let mut world = World::with_users();
         let mut snapshots = Vec::new();
         for step in initial_steps().iter().chain(&steps) {
-            snapshots.push((encode(&world.hsm).unwrap(), world.history.len()));
+            snapshots.push((snapshot_of(&world.hsm), world.history.len()));
             world.run_step(step);
         }
         for (snapshot, length) in snapshots {
-            let mut replayed: Hsm = decode(&snapshot).unwrap();
+            let mut replayed = Hsm::from_snapshot(&snapshot).unwrap();
             world.history[length..].iter().flatten().for_each(|event| replayed.apply(event));
-            prop_assert!(encode(&replayed).unwrap() == encode(&world.hsm).unwrap());
+            prop_assert!(snapshot_of(&replayed) == snapshot_of(&world.hsm));
         }
     }
 
@@ -57,7 +57,7 @@ proptest! {
         for step in initial_steps().iter().chain(&steps) {
             world.run_step(step);
             let prints = fingerprints(&mut world);
-            let mut started = World { hsm: decode(&encode(&world.hsm).unwrap()).unwrap(), ..World::new() };
+            let mut started = World { hsm: Hsm::from_snapshot(&snapshot_of(&world.hsm)).unwrap(), ..World::new() };
             prop_assert_eq!(prints, fingerprints(&mut started));
         }
     }
@@ -73,6 +73,7 @@ fn the_key_hash_tells_handles_values_owners_sharers_and_quorums_apart() {
         shared_with: shared_with.iter().copied().map(UserId).collect(),
         m_value,
         approved: 0,
+        has_encrypted: false,
         properties: Default::default(),
         prints: FingerprintCache::default(),
     };
@@ -108,6 +109,7 @@ fn an_hsm_holds_16666_keys_and_1024_users() {
         shared_with: [].into(),
         m_value: 0,
         approved: 0,
+        has_encrypted: false,
         properties: Default::default(),
         prints: FingerprintCache::default(),
     };
@@ -370,4 +372,8 @@ pub(crate) fn attributes(class: KeyClass) -> Attributes {
         public_exponent: None,
         unmodifiable: false,
     }
+}
+
+fn snapshot_of(hsm: &Hsm) -> Vec<u8> {
+    encode(&hsm.snapshot()).unwrap().to_vec()
 }

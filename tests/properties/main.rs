@@ -11,16 +11,17 @@ mod copies;
 mod crash_disk;
 mod data_keys;
 mod derivation;
+mod encrypted_data;
 mod expected_approvals;
 mod expected_keys;
 mod find_and_share;
 mod formats;
+mod histories;
 mod key_properties;
 mod key_templates;
 mod key_users;
 mod keys;
 mod leaks;
-mod lost_users;
 mod masked_copies;
 mod members;
 mod model;
@@ -29,22 +30,17 @@ mod permissions;
 mod persistence;
 mod quorum;
 mod quotas;
-mod recorded_decisions;
 mod replication;
 mod restorations;
 mod restrictions;
 mod retries;
-mod revocations;
 mod rules;
 mod second_factor;
 mod sequences;
-mod shared_key;
-mod shares;
 mod stale_work;
 mod symbolic_crypto;
 mod templates;
 mod tokens;
-mod tombstones;
 mod unauthenticated;
 mod users;
 
@@ -228,7 +224,7 @@ async fn an_hsm_whose_store_failed_refuses_changes_and_goes_on_reading() {
                 round,
                 caller: session,
                 worked,
-                keys: Vec::new(),
+                terms: Default::default(),
             })
             .await
     };
@@ -269,7 +265,7 @@ fn an_hsm_commits_while_all_threads_for_slow_work_are_busy() {
             round: Round::Perform(OperationId(0)),
             caller,
             worked,
-            keys: Vec::new(),
+            terms: Default::default(),
         };
         let decided = tokio::time::timeout(Duration::from_secs(60), engine.decide(attempt)).await;
         assert!(matches!(decided, Ok(Verdict::Reply(_))));

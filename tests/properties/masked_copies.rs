@@ -12,7 +12,7 @@ use protocol::session::Logout;
 use protocol::user::UserType;
 use wire::frame::{decode, encode};
 
-use crate::key_users::{AES, ALICE, BOB, OFFICER, Simulation, id};
+use crate::key_users::{AES, ALICE, BOB, CARL, OFFICER, Simulation, id};
 use crate::officers;
 
 type Alter = fn(&mut CopiedKey);
@@ -75,6 +75,7 @@ fn a_copy_of_another_key_does_not_take_its_handle() {
 fn a_copy_with_fewer_approvals_is_older() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
+    sim.share(ALICE, key, &[BOB, CARL]);
     let plain = sim.mask(ALICE, key).unwrap();
     let with =
         |m_value, approved| altered(&plain, |copied| (copied.m_value, copied.approved) = (m_value, approved));
@@ -92,7 +93,7 @@ fn a_copy_with_fewer_approvals_is_older() {
             same,
             Ok(if is_deleted { InsertOutcome::Created(key) } else { InsertOutcome::Equal(key) })
         );
-        assert!(insert(&mut sim, &with(1, 0), OnConflict::Compare).is_ok());
+        assert_eq!(insert(&mut sim, &with(1, 0), OnConflict::Compare), Err(Refusal::CopyIsOlder));
     }
 }
 
@@ -106,7 +107,7 @@ fn a_key_that_gets_its_quorum_later_starts_at_the_approvals_of_its_value() {
     insert(&mut sim, &with(3), OnConflict::Replace).unwrap();
     sim.send(ALICE, DeleteKey { handle: key }).unwrap();
 
-    insert(&mut sim, &plain, OnConflict::Compare).unwrap();
+    let key = sim.insert(ALICE, &plain, HandleChoice::NewHandle).unwrap();
     sim.send(ALICE, SetKeyQuorum { handle: key, m: 2 }).unwrap();
     let copy = sim.mask(OFFICER, key).unwrap();
     assert_eq!(insert(&mut sim, &copy, OnConflict::Compare), Ok(InsertOutcome::Equal(key)));
@@ -161,6 +162,7 @@ fn a_full_hsm_takes_no_more_keys() {
         shared_with: [].into(),
         m_value: 0,
         approved: 0,
+        has_encrypted: false,
         properties: Default::default(),
         prints,
     };

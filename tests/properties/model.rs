@@ -4,12 +4,12 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 
 use hsm::{
-    Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, User,
-    UserName, Verdict, Work, WorkOutput,
+    Certificates, Decision, Env, Event, Hsm, Identity, OwnerCertificates, PasswordHash, SessionId, Stamper,
+    User, UserName, Verdict, Work, WorkOutput,
 };
 use proptest::prelude::*;
 use protocol::certificate::{Certificate, CertificateKind, GetCertificate};
-use protocol::message::{OperationId, Round};
+use protocol::message::{OperationId, Round, Terms};
 use protocol::session::{Login, Logout};
 use protocol::user::{ChangePassword, CreateUser, DeleteUser, ListUsers, UserId, UserRow, UserType};
 use protocol::{Reply, Request, Secret};
@@ -142,11 +142,20 @@ pub(crate) struct World {
     /// The events of each decision.
     pub(crate) history: Vec<Vec<Event>>,
     pub(crate) now: u64,
+    pub(crate) stamper: Stamper,
+    /// The terms of the next requests.
+    pub(crate) terms: Terms,
 }
 
 impl World {
     pub(crate) fn new() -> Self {
-        let mut world = Self { hsm: Hsm::default(), history: Vec::new(), now: 0 };
+        let mut world = Self {
+            hsm: Hsm::default(),
+            history: Vec::new(),
+            now: 0,
+            stamper: Stamper::new(1),
+            terms: Terms::default(),
+        };
         world.apply(new_hsm());
         world
     }
@@ -232,7 +241,15 @@ impl World {
     ) -> Decision {
         let now = self.now;
         let certificates = &certificates();
-        let env = Env { now, members: &[], max_connections: 900, certificates, worked, keys: &[] };
+        let env = Env {
+            now,
+            members: &[],
+            max_connections: 900,
+            certificates,
+            worked,
+            terms: &self.terms,
+            stamper: &self.stamper,
+        };
         self.hsm.decide(request, round, session, &env)
     }
 

@@ -24,8 +24,8 @@ use protocol::key_properties::ReadKeyProperties;
 use protocol::key_summary::SummarizeKeys;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use protocol::masked::{
-    ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertUser, MaskedObject,
-    OnConflict,
+    ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertUser, ListLeftOut,
+    MaskedObject, OnConflict,
 };
 use protocol::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, RegisterTrustAnchor, SetMutualTls, TrustAnchor,
@@ -191,6 +191,7 @@ fn key_rows() -> Vec<Row> {
         (Request::Sign(Sign { handle, mechanism, hash: vec![0; 32] }), &[CU]),
         (Request::ListKeys(ListKeys { user: None, hash: true }), &[CO, AU]),
         (Request::ExtractKey(ExtractKey { handle }), &[CO, CU, AU]),
+        (Request::ListLeftOut(ListLeftOut { object: object.clone() }), &[CO, CU, AU]),
         (Request::InsertKey(InsertKey { object, place, existing }), &[CO, CU, AU]),
         (Request::ExtractKeys(ExtractKeys { handles: vec![handle] }), &[CO, CU, AU]),
         (Request::InsertKeys(InsertKeys { copies: Vec::new() }), &[CO, CU, AU]),

@@ -21,8 +21,8 @@ proptest! {
             for event in &stored {
                 match event {
                     Event::KeyCreated { key, session, .. } => prop_assert!(key.attributes.token && session.is_none()),
-                    Event::AttributeSet { handle, .. } | Event::KeyDeleted(handle) => {
-                        prop_assert!(reopened.version(*handle).is_some(), "{handle} is not a token key");
+                    Event::AttributeSet { .. } | Event::KeyDeleted(_) | Event::KeyShared { .. } => {
+                        prop_assert!(false, "only a record changes a token key");
                     }
                     _ => {}
                 }

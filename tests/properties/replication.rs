@@ -1,397 +1,306 @@
-//! Key replication between the HSMs of a cluster, under random histories, partitions and crashes.
+//! Key replication in chosen sequences, each of which needs one rule. `histories` tries random ones.
 
-use std::collections::BTreeSet;
-
-use data_encoding::HEXLOWER;
-use hsm::{Event, KeyState, Verdict, VersionOrder};
-use proptest::prelude::*;
-use protocol::message::OperationId;
+use hsm::{Event, Verdict};
+use protocol::Refusal;
+use protocol::dots::{ChangeContext, Dot};
+use protocol::key::{ShareKey, Sharing};
 use protocol::user::UserType;
-use protocol::{Refusal, Reply, Request};
-use wire::frame::encode;
 
-use crate::key_users::OFFICER;
-use crate::model::{self};
+use crate::key_users::ALICE;
+use crate::model;
+use crate::restrictions::HANDLE;
+use crate::sequences::{Replay, play};
 
-use crate::members::{Changes, Cluster, KeyChange, Member, step};
-use crate::shared_key::Command::{DeleteUser, Label, Share, Trust, Unshare};
-use crate::shared_key::{ALL, SharedKey};
-
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 256, ..ProptestConfig::default() })]
-
-    /// No two changes are made on different sides of a partition, so the last one must win everywhere.
-    #[test]
-    fn the_newest_version_wins_and_no_deleted_key_comes_back(steps in prop::collection::vec(step(), 1..60)) {
-        let mut cluster = Cluster::new();
-        for step in &steps {
-            cluster.run_step(step, Changes::NewestCopies)?;
-        }
-        cluster.exchange_all()?;
-        for (handle, newest) in cluster.keys.iter().zip(&cluster.newest) {
-            for version in cluster.versions(*handle) {
-                // The deletion's version may have been dropped by now.
-                let is_gone = newest.state == KeyState::DELETED && version.is_none();
-                prop_assert!(is_gone || version == Some(*newest), "{version:?}, not {newest:?}");
-            }
-        }
-    }
-
-    #[test]
-    fn all_members_converge_even_after_changes_on_both_sides_of_a_partition(steps in prop::collection::vec(step(), 1..60)) {
-        let mut cluster = Cluster::new();
-        for step in &steps {
-            cluster.run_step(step, Changes::AnyCopy)?;
-        }
-        for _ in 0..4 {
-            cluster.exchange_all()?;
-        }
-        for handle in cluster.keys.clone() {
-            let states = cluster.versions(handle).into_iter().map(|version| version.map_or(KeyState::DELETED, |of| of.state));
-            prop_assert_eq!(states.collect::<BTreeSet<_>>().len(), 1);
-        }
-    }
-
-    #[test]
-    fn every_deletion_is_forgotten_once_all_have_seen_it(steps in prop::collection::vec(step(), 1..40)) {
-        let mut cluster = Cluster::new();
-        for step in &steps {
-            cluster.run_step(step, Changes::NewestCopies)?;
-        }
-        for _ in 0..4 {
-            cluster.exchange_all()?;
-        }
-        for handle in &cluster.keys {
-            for version in cluster.versions(*handle) {
-                prop_assert!(version.is_none_or(|version| version.state != KeyState::DELETED));
-            }
-        }
-    }
-}
-
-/// Members of different releases pass these bytes on, and compare the hashes in them. After its change count, a record
-/// has a tag, a hash of the step or the state, and a hash of the operation.
 #[test]
-fn the_records_of_operations_keep_their_encoding() {
-    let mut key = SharedKey::new();
-    let first = "002ee86eb672d4795cc6bc82417de283f0";
-    let shared = "0133afcc006927bb8ec005459b3246bc8d";
-    let made = "01ffffffffff019265f16582680506e04c";
-    let unchanged = "01ffffffffff0233afcc0091e14cc7a02d";
-    // After the unshare, the key has its first state again, and so has the record of the repeated share.
-    let carried_over = "01ffffffffff022ee86eb691e14cc7a02d";
-    let revoked = "02ffffffffff037529e20b91946d587681";
-
-    for (command, expected) in [
-        (Share("bob"), &[first, made][..]),
-        (Share("bob"), &[first, made, unchanged]),
-        (Unshare("bob"), &[first, made, carried_over, shared, revoked]),
+fn the_shares_after_replication() {
+    for (sequence, expected) in [
+        // A withdrawal beats a concurrent grant, but not a later one.
+        ("0 unshare bob; 1 share bob", "carol"),
+        ("012 unshare bob; 0 share bob", "bob,carol"),
+        ("0 unshare bob; 0 share bob; 1 unshare bob", "carol"),
+        ("012 unshare bob; 12 label 2; 12 label 3; 02 share bob; 0 unshare bob; 0 pull 1; 0 pull 2", "carol"),
+        // Commands on single members cost no other share.
+        ("0 share dave; 1 unshare bob; 2 unshare bob; 2 label x", "carol,dave"),
+        // No clock decides, and neither does the node.
+        ("1 clock 100000; 012 unshare bob; 012 share bob; 0 unshare bob", "carol"),
+        (
+            "0 clock 100000; 0 save; 0 unshare bob; 0 share bob; 1 pull 0; 0 revert; 0 clock 0; 0 unshare bob",
+            "carol",
+        ),
+        ("0 save; 012 unshare bob; 0 revert", "carol"),
+        // A late retry undoes no later command.
+        ("0 late 12 share dave; 0 unshare dave; retry", "bob,carol"),
+        ("0 late 12 unshare bob; 0 share bob; retry", "bob,carol"),
+        // A namesake inherits nothing, not even a share that its HSM had not heard of.
+        ("1 share dave; 0 deleteUser dave; 0 createUser dave", "bob,carol"),
+        ("012 deleteUser bob; 012 createUser bob; 1 share bob", "bob,carol"),
+        ("0 late 1 deleteUser bob; 1 pull 0; 1 share bob; retry; 01 createUser bob", "carol"),
+        // A copy sets the rights that it knows of, and leaves a grant alone that it has not heard of.
+        ("0 unshare bob; 0 copy 1", "bob,carol"),
+        ("2 share dave; 0 copy 1", "bob,carol,dave"),
+        ("1 share dave; 2 pull 1; 1 unshare dave; 0 copy 1; 1 replace 2", "bob,carol"),
     ] {
-        key.run(ALL, command);
-        let past = key.cluster.members[0].hsm().offer(&[key.handle]).remove(0).past;
-        let entries = past.versions.iter().map(|entry| HEXLOWER.encode(&encode(entry).unwrap()));
-        assert_eq!(Vec::from_iter(entries), expected);
+        assert_eq!(play(sequence).settled_shares(), expected, "{sequence}");
     }
 }
 
 #[test]
-fn a_share_and_trust_on_one_member_outlast_any_command_on_all_and_a_restart() {
-    for command in [Share("dave"), Share("bob"), Unshare("carol"), Label(1), DeleteUser("carol")] {
-        let mut key = SharedKey::new();
-        key.run(ALL, Share("carol"));
-        key.run(&[1], Share("bob"));
-        key.run(&[1], Trust(1));
-        key.run(ALL, command);
-        let expected = key.shares(1);
-        key.cluster.members.iter_mut().for_each(|member| member.kill().unwrap());
+fn a_withdrawal_that_changes_nothing_on_its_member_reaches_the_others() {
+    let mut replay = play("1 trusted 1; 0 trusted 0; settle");
+    assert!(!replay.key(1).unwrap().attributes.trusted);
+    assert!(replay.play("2 trusted 1; settle").key(0).unwrap().attributes.trusted);
+}
 
-        assert_eq!(key.settle(), expected, "{command:?}");
-        assert!(expected.contains(&"bob".to_owned()) && key.key(0).attributes.trusted, "{command:?}");
+#[test]
+fn a_share_and_a_label_outlast_any_number_of_other_changes() {
+    let mut replay = play("1 share dave; 1 label kept");
+    for count in 0..300 {
+        replay.play(&format!("012 decrypt {}", count % 2));
+    }
+    assert_eq!(replay.settled_shares(), "bob,carol,dave");
+    assert_eq!(replay.key(0).unwrap().attributes.label, "kept");
+}
+
+#[test]
+fn a_later_label_wins_against_a_clock_that_is_ahead() {
+    let replay = play("1 clock 100000; 012 label first; 0 label second; settle");
+    assert_eq!(replay.key(1).unwrap().attributes.label, "second");
+}
+
+#[test]
+fn a_retry_succeeds_if_its_change_has_arrived_by_replication() {
+    for command in ["unshare bob", "delete", "template 1"] {
+        let mut replay = play(&format!("0 late 1 {command}; 1 pull 0"));
+        let before = replay.members[1].hashes();
+        assert_eq!(replay.run("retry"), Ok(()), "{command}");
+        assert_eq!(replay.members[1].hashes(), before, "{command}");
+        assert!(replay.run(&format!("1 {command}")).is_err(), "another {command} is still refused");
     }
 }
 
 #[test]
-fn both_members_merge_to_the_same_version_which_succeeds_both() {
-    let mut key = SharedKey::new();
-    key.run(&[1], Share("bob"));
-    key.run(ALL, Label(1));
-    let before = [0, 1].map(|member| key.version(member));
-    let offers = [1, 0].map(|member| key.cluster.members[member].hsm().offer(&[key.handle]));
-
-    for (member, offer) in key.cluster.members.iter_mut().zip(offers) {
-        member.world.apply(member.hsm().replicate_keys(offer, 0).events);
-    }
-
-    assert_eq!(key.version(0), key.version(1));
-    for version in before {
-        assert!(version.changes < key.version(0).changes);
-        assert_eq!(key.cluster.members[0].hsm().order(key.handle, version, None), VersionOrder::Known);
-    }
-}
-
-#[test]
-fn a_second_share_outlasts_the_merge_of_the_first() {
-    let mut key = SharedKey::new();
-    key.run(&[1], Share("bob"));
-    key.run(ALL, Label(1));
-    key.cluster.exchange(0, 1).unwrap();
-    key.run(&[1], Share("carol"));
-    assert_eq!(key.settle(), ["bob", "carol"]);
-}
-
-#[test]
-fn the_deletion_of_a_user_counts_as_applied_where_the_share_was_revoked_already() {
-    let mut key = SharedKey::new();
-    key.run(ALL, Share("carol"));
-    key.run(&[1], Share("bob"));
-    key.run(&[1], Unshare("carol"));
-    key.run(ALL, DeleteUser("carol"));
-    assert_eq!(key.settle(), ["bob"]);
-}
-
-#[test]
-fn the_deletion_of_a_user_counts_as_applied_where_a_merge_has_ended_the_share() {
-    let mut key = SharedKey::new();
-    key.run(&[0], Share("carol"));
-    // The merge ends carol's share on member 1. With two changes, that member's label wins, so the members' versions
-    // still differ after the deletion, and must be merged again.
-    key.run(&[1], Label(1));
-    key.run(&[1], Label(2));
-    key.cluster.exchange(1, 0).unwrap();
-    key.run(&[1], Share("bob"));
-    key.run(ALL, DeleteUser("carol"));
-    assert_eq!(key.settle(), ["bob"]);
-}
-
-#[test]
-fn the_deletion_of_a_user_counts_as_applied_where_the_user_never_had_the_share() {
-    let mut key = SharedKey::new();
-    key.run(&[2], Share("carol"));
-    key.run(&[1], Label(1));
-    key.run(&[1], Label(2));
-    // On member 2, the deletion is a revocation. Member 1 must not seem to have missed it.
-    key.run(ALL, DeleteUser("carol"));
-    key.run(ALL, Label(3));
-    key.run(&[1], Share("bob"));
-    assert_eq!(key.settle(), ["bob"]);
-}
-
-#[test]
-fn a_revocation_back_to_the_first_state_is_a_change() {
-    let mut key = SharedKey::new();
-    key.run(ALL, Share("bob"));
-    key.run(&[0], Unshare("bob"));
-    key.run(ALL, Label(1));
-    key.run(&[1], Label(2));
-    assert!(key.settle().is_empty());
-}
-
-#[test]
-fn a_change_of_an_earlier_release_is_concurrent_even_after_a_repeated_command() {
-    let mut key = SharedKey::new();
-    key.run(ALL, Share("bob"));
-    key.run(ALL, Share("bob"));
-    key.earlier_members.insert(0);
-    key.run(&[0], Unshare("bob"));
-    key.earlier_members.clear();
-    key.run(ALL, Label(1));
-    key.run(ALL, Label(1));
-    key.run(&[1], Share("carol"));
-    assert!(key.settle().is_empty());
-}
-
-/// Members 1 and 2 reach the same version in different ways, and member 0 covers only the way of member 2.
-#[test]
-fn a_revocation_is_not_hidden_by_an_equal_version_that_was_covered() {
-    for later_commands in 0..2 {
-        let mut key = SharedKey::new();
-        key.run(&[0, 2], Label(1));
-        key.run(&[0, 2], Label(2));
-        key.run(&[0, 1], Share("bob"));
-        key.run(&[1], Unshare("bob"));
-        key.run(ALL, Label(3));
-        assert_eq!(key.version(1), key.version(2));
-        key.cluster.exchange(0, 2).unwrap();
-        (0..later_commands).for_each(|_| key.run(ALL, Label(4)));
-
-        key.cluster.exchange(1, 0).unwrap();
-
-        assert!(key.settle().is_empty(), "{later_commands}");
-    }
-}
-
-#[test]
-fn an_overwritten_label_on_one_member_withdraws_no_later_share() {
-    let mut key = SharedKey::new();
-    key.run(&[0], Label(1));
-    key.run(&[1, 2], Label(2));
-    key.run(ALL, Label(3));
-    key.run(&[1], Share("carol"));
-    key.run(ALL, Label(4));
-    key.cluster.exchange(2, 1).unwrap();
-    key.cluster.exchange(1, 2).unwrap();
-    key.run(&[1, 2], Share("bob"));
-    assert_eq!(key.settle(), ["bob", "carol"]);
-}
-
-#[test]
-fn commands_without_effect_do_not_push_out_the_records_of_changes() {
-    let mut key = SharedKey::new();
-    key.run(&[1], Share("bob"));
-    (0..70).for_each(|_| key.run(ALL, Label(1)));
-    assert_eq!(key.settle(), ["bob"]);
-}
-
-/// Member 0 is not trusted yet when it is told to withdraw the trust, and then replicates the trust from member 1.
-#[test]
-fn a_command_without_effect_does_not_count_for_a_key_that_replication_has_replaced() {
-    let mut key = SharedKey::new();
-    key.run(ALL, Label(1));
-    key.run(&[1, 2], Trust(1));
-    key.run(&[0, 2], Trust(0));
-    key.run(&[1], Label(2));
-    key.cluster.exchange(0, 1).unwrap();
-    assert!(key.key(0).attributes.trusted);
-
-    key.cluster.exchange(2, 0).unwrap();
-
-    assert!(!key.key(2).attributes.trusted);
-}
-
-#[test]
-fn a_share_outlasts_64_commands_however_long_the_history() {
-    for (earlier, later, expected) in [(300, 64, &["bob"][..]), (0, 65, &[])] {
-        let mut key = SharedKey::new();
-        (0..earlier).for_each(|label| key.run(ALL, Label(label)));
-        key.run(&[1], Share("bob"));
-        (0..later).for_each(|label| key.run(ALL, Label(label)));
-        assert_eq!(key.settle(), expected, "{later}");
-    }
-}
-
-#[test]
-fn the_records_of_operations_leave_the_history_its_256_changes() {
-    let mut key = SharedKey::new();
-    key.run(ALL, Label(0));
-    (1..=255).for_each(|label| key.run(&[0], Label(label)));
-    assert_eq!(key.cluster.members[0].hsm().order(key.handle, key.version(1), None), VersionOrder::Known);
-}
-
-#[test]
-fn a_covering_version_waits_for_its_users() {
-    let mut key = SharedKey::new();
-    key.run(&[0], DeleteUser("bob"));
-    key.run(&[1], Share("bob"));
-    key.run(ALL, Label(1));
-
-    let outcome =
-        key.cluster.members[0].hsm().replicate_keys(key.cluster.members[1].hsm().offer(&[key.handle]), 0);
-
-    assert_eq!(outcome.waiting, [(key.handle, Refusal::MaskedOwnerMissing)]);
-    assert!(outcome.unordered.is_empty());
-}
-
-/// A client retries after losing its connection, and the HSM has meanwhile replicated the change.
-#[test]
-fn a_retry_after_replication_is_recognized_as_done() {
-    let mut cluster = Cluster::new();
-    cluster.generate_and_copy_everywhere();
-    let handle = cluster.keys[0];
-    cluster.members[0].change(7, handle, KeyChange::Share).unwrap();
-    cluster.members[0].change(8, handle, KeyChange::Unshare).unwrap();
-    cluster.exchange(1, 0).unwrap();
+fn a_retry_is_refused_if_only_another_command_has_ended_the_share() {
     assert_eq!(
-        cluster.members[1].change(9, handle, KeyChange::Unshare),
-        Err(Refusal::InvalidInput),
-        "another one"
+        play("2 clock 100000; 2 late 1 unshare bob; 1 unshare bob").run("retry"),
+        Err(Refusal::InvalidInput)
     );
-    cluster.members[0].change(10, handle, KeyChange::Delete).unwrap();
-    cluster.exchange(1, 0).unwrap();
-    assert_eq!(
-        cluster.members[1].change(11, handle, KeyChange::Delete),
-        Err(Refusal::InvalidHandle),
-        "another one"
-    );
-    assert_eq!(cluster.members[1].change(10, handle, KeyChange::Delete), Ok(()));
-    assert_eq!(cluster.members[2].change(10, handle, KeyChange::Delete), Ok(()), "it deletes");
-    assert_eq!(cluster.exchange(2, 0).unwrap(), 1, "the longer past");
-    let versions = cluster.versions(handle);
-    assert!(versions.iter().all(|version| *version == versions[0]));
 }
 
 #[test]
-fn diverged_versions_merge_to_what_both_allow_with_the_label_of_the_longer_history() {
-    let mut cluster = Cluster::new();
-    cluster.generate_and_copy_everywhere();
-    let handle = cluster.keys[0];
-    for (id, what) in (1..).zip([KeyChange::Label(1), KeyChange::Share, KeyChange::Trust(1)]) {
-        cluster.members[0].change(id, handle, what).unwrap();
+fn a_retried_deletion_of_a_user_deletes_the_user() {
+    let mut replay = play("0 late 1 deleteUser bob; 1 pull 0");
+    assert!(replay.members[1].world.has_user((UserType::Cu, "bob")), "users do not replicate");
+    assert_eq!(replay.shares(1), "carol");
+    assert!(!replay.play("retry").members[1].world.has_user((UserType::Cu, "bob")));
+}
+
+#[test]
+fn deleted_users_leave_nothing_in_a_record() {
+    let size = |replay: &Replay| {
+        let (key, _) = replay.members[0].hashes()[0];
+        wire::frame::encode(&replay.members[0].hsm().record(key)).unwrap().len()
+    };
+    let mut replay = play("settle");
+    let before = size(&replay);
+    for name in ["u1", "u2", "u3"] {
+        replay.play(&format!(
+            "012 createUser {name}; 012 share {name}; 0 unshare {name}; 012 deleteUser {name}"
+        ));
     }
-    cluster.members[1].change(4, handle, KeyChange::Label(2)).unwrap();
-    cluster.exchange_all().unwrap();
-    for member in &cluster.members {
-        let key = member.hsm().offer(&[handle]).remove(0).key.unwrap();
+    assert_eq!(size(replay.play("settle")), before);
+}
+
+#[test]
+fn a_missing_user_delays_nothing_and_gets_the_share_on_arrival() {
+    let mut replay = play("1 lose bob; 1 lose key; 0 unshare carol; 1 pull 0; 1 restart");
+    assert_eq!(replay.shares(1), "");
+    assert_eq!(replay.play("settle").shares(0), "bob");
+    assert_eq!(replay.play("1 createUser bob").shares(1), "bob");
+}
+
+#[test]
+fn a_lost_user_does_not_get_back_a_share_that_has_ended_meanwhile() {
+    for ending in ["02 unshare bob", "02 deleteUser bob"] {
         assert_eq!(
-            (key.attributes.label.as_str(), key.attributes.trusted, key.shared_with.len()),
-            ("1", false, 0)
+            play(&format!("1 lose bob; {ending}; settle; 1 createUser bob")).shares(1),
+            "carol",
+            "{ending}"
         );
     }
 }
 
 #[test]
-fn a_key_waits_for_its_owner_and_for_those_who_share_it() {
-    let mut cluster = Cluster::new();
-    cluster.generate_on_first_only();
-    let handle = cluster.keys[0];
-    cluster.members[0].change(1, handle, KeyChange::Share).unwrap();
-    for gone in ["alice", "bob"] {
-        let mut other = Member::new(1);
-        let gone_id = other.user(gone);
-        other.world.apply(vec![Event::UserDeleted(gone_id)]);
-        let offered = || cluster.members[0].hsm().offer(&[handle]);
-        let followed = other.hsm().replicate_keys(offered(), 0);
-        assert_eq!(followed.waiting, [(handle, Refusal::MaskedOwnerMissing)], "{gone}");
-        assert!(followed.events.is_empty());
-        other.world.apply(vec![model::user(9, UserType::Cu, gone)]);
-        let followed = other.hsm().replicate_keys(offered(), 0);
-        assert_eq!(followed.taken, [handle]);
-        other.world.apply(followed.events);
-        assert_eq!(other.hsm().version(handle), cluster.versions(handle)[0]);
+fn a_copy_has_the_shares_of_missing_users_but_gives_them_no_new_one() {
+    assert_eq!(play("1 lose bob; 0 copy 1; 1 createUser bob").settled_shares(), "bob,carol");
+    assert_eq!(play("1 lose dave; 0 share dave").run("1 copy 0"), Err(Refusal::MaskedOwnerMissing));
+}
+
+#[test]
+fn a_key_waits_for_its_owner_and_nothing_is_stored_meanwhile() {
+    let mut replay = play("1 lose key; 1 lose alice");
+    let source = replay.members[0].hsm().clone();
+    let outcome = replay.members[1].pull(&source);
+    assert_eq!((outcome.waiting, outcome.events.len()), (vec![(HANDLE, Refusal::MaskedOwnerMissing)], 0));
+    assert_eq!(replay.play("1 createUser alice").members[1].pull(&source).taken, [HANDLE]);
+}
+
+#[test]
+fn two_keys_with_one_handle_stay_until_one_is_deleted() {
+    let mut replay = play("1 lose key; 1 create-other");
+    let source = replay.members[0].hsm().clone();
+    let outcome = replay.members[1].pull(&source);
+    assert_eq!((outcome.colliding, outcome.events.len()), (vec![HANDLE], 0));
+
+    replay.play("02 delete").settled_shares();
+    assert_eq!(replay.key(0).unwrap().material.fingerprint, [2; 32]);
+}
+
+#[test]
+fn no_old_copy_removes_a_quorum_or_a_template() {
+    let replay = play("0 template 1; 0 restrict quorum-2; 1 restore; 0 restore; settle");
+    let key = replay.key(1).unwrap();
+    assert_eq!((key.m_value, key.properties.templates.is_some()), (2, true));
+    assert_eq!(play("0 restrict quorum-3").run("0 restore no-bob"), Err(Refusal::KeyQuorumNeedsUser));
+}
+
+#[test]
+fn a_quorum_counts_the_users_whom_a_member_lacks() {
+    let mut replay = play("012 restrict quorum-2; 1 lose bob");
+    assert_eq!(replay.run("1 deleteUser carol"), Ok(()));
+    assert_eq!(replay.play("0 pull 1").run("0 deleteUser bob"), Err(Refusal::KeyQuorumNeedsUser));
+}
+
+#[test]
+fn concurrent_withdrawals_both_hold_and_an_officers_backup_repairs_the_quorum() {
+    let mut replay = play("012 restore quorum-2 approved-1");
+    assert_eq!(replay.run("0 restore quorum-2"), Err(Refusal::CopyIsOlder));
+
+    replay.play("0 deleteUser bob; 1 deleteUser carol; 0 createUser bob; 1 createUser carol");
+    assert_eq!(replay.settled_shares(), "");
+
+    assert_eq!(replay.play("0 restore quorum-2").settled_shares(), "bob,carol");
+}
+
+#[test]
+fn a_change_of_a_quorum_key_counts_once() {
+    // Trusting the key guards it, which counts as an approved change.
+    let replay = play("012 restrict quorum-2; 0 late 12 trusted 1; 1 pull 0; retry; 012 trusted 1; settle");
+    assert_eq!(replay.key(1).unwrap().approved & !protocol::compare::MARKS, 1);
+}
+
+#[test]
+fn concurrent_grants_may_exceed_eight_shares_and_only_further_grants_are_refused() {
+    let mut replay = play("settle");
+    for count in 0..8 {
+        replay.play(&format!("012 createUser u{count}; {} share u{count}", count % 2));
+    }
+    assert_eq!(replay.settled_shares().split(',').count(), 10);
+    assert_eq!(replay.run("012 share dave"), Err(Refusal::InvalidInput));
+    replay.play("012 share bob; 012 unshare bob");
+}
+
+#[test]
+fn a_guard_beats_a_concurrent_copy_that_lifts_it() {
+    let replay = play("012 wrap_with_trusted 1; 0 trusted 1; 1 restore; settle");
+    assert!(replay.key(1).unwrap().attributes.wrap_with_trusted);
+}
+
+/// Sends a command to member 0 with a context that no dry run has given.
+fn forge(replay: &mut Replay, command: &[&str], alter: impl FnOnce(&mut ChangeContext)) -> Verdict {
+    let (caller, request) = replay.request(0, command).unwrap();
+    let world = &mut replay.members[0].world;
+    let mut context = world.hsm.change_context(&request, &world.stamper, world.now);
+    alter(&mut context);
+    world.terms.context = Some(context);
+    let verdict = world.execute(&request, caller).verdict;
+    world.terms.context = None;
+    verdict
+}
+
+#[test]
+fn a_forged_withdrawal_grants_nothing() {
+    let mut replay = play("012 unextractable");
+    forge(&mut replay, &["unextractable"], |context| {
+        context.fresh = Dot { stamp: 1, actor: context.seen.open_actors().next().unwrap() };
+    });
+    assert!(!replay.play("settle").key(0).unwrap().attributes.extractable);
+}
+
+#[test]
+fn an_owner_cannot_lift_the_guard_of_another_member_with_its_dots() {
+    let mut replay = play("1 wrap_with_trusted 1");
+    let (_, request) = replay.request(1, &["wrap_with_trusted", "1"]).unwrap();
+    let world = &replay.members[1].world;
+    let seen = world.hsm.change_context(&request, &world.stamper, world.now);
+    forge(&mut replay, &["wrap_with_trusted", "0"], |context| context.join(&seen));
+    assert!(replay.play("settle").key(0).unwrap().attributes.wrap_with_trusted);
+}
+
+#[test]
+fn a_forged_stamp_blocks_no_later_change() {
+    for stamp in [u64::MAX, 1 << 62] {
+        let mut replay = play("settle");
+        forge(&mut replay, &["label", "z"], |context| context.fresh.stamp = stamp);
+        assert_eq!(replay.play("012 label a; settle").key(0).unwrap().attributes.label, "a");
     }
 }
 
-/// Deleting a user on one HSM must not delete the user on another.
 #[test]
-fn an_ended_share_replicates_but_a_users_deletion_does_not() {
-    let mut cluster = Cluster::new();
-    cluster.generate_and_copy_everywhere();
-    let handle = cluster.keys[0];
-    for member in &mut cluster.members {
-        member.change(1, handle, KeyChange::Share).unwrap();
+fn a_context_for_another_key_is_refused() {
+    let verdict =
+        forge(&mut play("settle"), &["label", "x"], |context| context.key.as_mut().unwrap().identity[0] ^= 1);
+    assert!(matches!(verdict, Verdict::Refused(Refusal::InvalidHandle)));
+}
+
+#[test]
+fn an_unshare_of_several_users_is_one_withdrawal_of_each() {
+    let mut replay = play("settle");
+    let users = ["bob", "carol"].map(|name| replay.members[0].user(name)).to_vec();
+    replay.members[0].send(ALICE, 1, ShareKey { handle: HANDLE, users, sharing: Sharing::Unshare }).unwrap();
+    assert_eq!(replay.play("1 pull 0; 1 share carol").settled_shares(), "carol");
+}
+
+#[test]
+fn a_member_lacks_a_change_only_if_a_client_would_see_it() {
+    for (sequence, lacks) in [
+        ("1 share dave", true),
+        ("1 delete", true),
+        ("0 lose key", true),
+        ("1 deleteUser bob", true),
+        ("1 deleteUser dave", false),
+        ("1 unshare bob; 1 share bob; 1 copy 0", false),
+        ("0 delete", false),
+        ("0 share dave", false),
+    ] {
+        let [own, other, _] = play(sequence).members;
+        assert_eq!(own.hsm().lacks_key_changes_of(other.hsm()), lacks, "{sequence}");
     }
-    let delete = || {
-        Request::DeleteUser(protocol::user::DeleteUser { user_type: UserType::Cu, name: "bob".to_owned() })
+}
+
+#[test]
+fn replication_is_audited_as_the_au_if_a_client_could_see_the_change() {
+    let audited = |sequence: &str| {
+        let mut replay = play(sequence);
+        let source = replay.members[0].hsm().clone();
+        let events = replay.members[1].pull(&source).events;
+        let log: Vec<_> =
+            replay.members[1].world.history.iter().flatten().filter_map(Event::record).collect();
+        assert_eq!(hsm::audit::verify(&log), Ok(()));
+        Vec::from_iter(events.iter().filter_map(Event::record))
     };
-    let send = |member: &mut Member| member.world.execute_with_id(&delete(), OFFICER, OperationId(2)).verdict;
-    assert!(matches!(send(&mut cluster.members[0]), Verdict::Reply(Reply::DeleteUser(()))));
-    assert_eq!(cluster.exchange(1, 0).unwrap(), 1);
-    assert!(cluster.members[1].world.has_user((UserType::Cu, "bob")));
-    assert!(matches!(send(&mut cluster.members[1]), Verdict::Reply(Reply::DeleteUser(()))));
-    assert!(!cluster.members[1].world.has_user((UserType::Cu, "bob")));
-    assert_eq!(cluster.versions(handle)[0], cluster.versions(handle)[1]);
-}
 
-#[test]
-fn replication_is_audited_as_the_au() {
-    let mut cluster = Cluster::new();
-    cluster.generate_on_first_only();
-    cluster.exchange(1, 0).unwrap();
-    let events = cluster.members[1].world.history.iter().flatten();
-    let records: Vec<_> = events.filter_map(Event::record).collect();
-    assert_eq!(hsm::audit::verify(&records), Ok(()));
-    let [login, insert, logout] = &records[records.len() - 3..] else { panic!("{records:?}") };
+    let [login, insert, logout] = &audited("1 lose key")[..] else { panic!("three records") };
     assert_eq!(login.user, Some((UserType::Au, "app_user".to_owned())));
     let names = [login, insert, logout].map(|record| record.opcode.name());
     assert_eq!(names, ["CN_LOGIN", "CN_INSERT_MASKED_OBJECT_USER", "CN_LOGOUT"]);
-    assert_eq!(insert.key, Some(cluster.keys[0]));
+    assert_eq!(insert.key, Some(HANDLE));
+    assert_eq!(audited("0 deleteUser bob").len(), 3);
+    assert!(audited("0 unshare bob; 0 share bob").is_empty());
+}
+
+#[test]
+fn a_user_is_created_without_the_share_of_a_namesake_on_a_clone() {
+    let mut clone = play("0 deleteUser bob").members[0].hsm().clone_as(hsm::Identity::default());
+    clone.apply(&model::user(50, UserType::Cu, "bob"));
+    assert_eq!(clone.token_keys().next().unwrap().1.shared_with.len(), 1);
 }

@@ -1,230 +1,153 @@
-//! Of a deletion and a deliberate restoration, the later one wins, whatever the HSMs know of each other.
+//! Deletions, restorations, and the insertion of a masked object that has lain in a file.
 
-use hsm::{Hsm, KeyState, Verdict};
-use proptest::prelude::*;
-use protocol::Operation;
-use protocol::key::{DeleteKey, KeyHandle};
-use protocol::masked::{ExtractKey, HandleChoice, InsertKey, MaskedObject, OnConflict};
-use protocol::message::OperationId;
-use wire::frame::encode;
+use hsm::{CopiedKey, SessionId};
+use protocol::Refusal;
+use protocol::attribute::Attribute;
+use protocol::creation::{CreateKeys, KeySource};
+use protocol::fence::FenceKey;
+use protocol::key::{DescribeKey, GenerateByTemplate};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, ListLeftOut, OnConflict};
+use protocol::right::Right;
+use protocol::user::UserType;
 
-use crate::key_users::ALICE;
-use crate::members::{Cluster, KeyChange, deletions};
-use crate::sequences::last_outcome;
-
-#[derive(Clone, Copy, Debug)]
-enum Step {
-    Delete(usize),
-    Restore(usize),
-    Relabel(usize, u8),
-    Exchange(usize, usize),
-    /// Replicates until the members have dropped the deletion's version.
-    Settle,
-    Restart(usize),
-    /// Replaces a member with one that knows no deletion, as earlier releases made them.
-    Forget(usize),
-}
-
-fn step() -> impl Strategy<Value = Step> {
-    let node = || 0..3_usize;
-    prop_oneof![
-        4 => node().prop_map(Step::Delete),
-        4 => node().prop_map(Step::Restore),
-        2 => (node(), 0..2_u8).prop_map(|(node, label)| Step::Relabel(node, label)),
-        8 => (node(), 1..3_usize).prop_map(|(to, other)| Step::Exchange(to, (to + other) % 3)),
-        1 => Just(Step::Settle),
-        1 => node().prop_map(Step::Restart),
-        1 => node().prop_map(Step::Forget),
-    ]
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig { cases: 1024, ..ProptestConfig::default() })]
-
-    #[test]
-    fn the_later_of_a_deletion_and_a_restoration_wins(
-        copies in any::<[bool; 2]>(),
-        steps in prop::collection::vec(step(), 1..30),
-    ) {
-        let mut drill = Drill::new(copies);
-        for step in steps {
-            drill.now += 1000;
-            drill.run_step(step)?;
-        }
-        drill.run_step(Step::Settle)?;
-    }
-}
+use crate::key_users::{AES, ALICE};
+use crate::keys::key_template;
+use crate::model;
+use crate::restrictions::{insertion, plain_key, restricted};
+use crate::sequences::{Replay, play};
 
 #[test]
-fn an_hsm_that_knows_the_earlier_command_needs_no_clock() {
-    let mut drill = Drill::new([true, true]);
-    for step in [Step::Delete(0), Step::Restore(1), Step::Delete(2), Step::Restore(0)] {
-        drill.now -= 1000;
-        drill.run_step(step).unwrap();
-        drill.run_step(Step::Settle).unwrap();
-    }
-    assert!(drill.exists);
-}
-
-/// A limit that docs/clients/guarantees.md states. Each member records its own time of the deletion.
-#[test]
-fn a_clock_that_is_ahead_undoes_a_restoration_but_not_its_repetition() {
-    for (lead, is_kept) in [(500, true), (5000, false)] {
-        let mut drill = Drill::new([true, true]);
-        let start = drill.now;
-        for (node, now) in [(0, start), (1, start + lead), (2, start)] {
-            drill.now = now;
-            drill.run_step(Step::Delete(node)).unwrap();
-        }
-        drill.now = start + 1000;
-        drill.run_step(Step::Restore(0)).unwrap();
-        drill.exists = is_kept;
-        drill.run_step(Step::Settle).unwrap();
-        [Step::Restore(0), Step::Settle].into_iter().try_for_each(|step| drill.run_step(step)).unwrap();
-    }
-}
-
-/// A limit that docs/clients/guarantees.md states.
-#[test]
-fn a_restoration_is_lost_after_255_changes_that_the_other_members_have_not_taken() {
-    let waits_for_bob = "1 deleteUser bob; 0 restore; 1 pull 0; 0 pull 1";
-    for restoration in ["0 restore", waits_for_bob] {
-        for (changes, is_lost) in [(254, false), (255, true)] {
-            let outcome =
-                last_outcome(&format!("012 create; 012 delete; {restoration}; 0 labels {changes}; 1 pull 0"));
-            assert_eq!(outcome.contains("deleted"), is_lost, "{restoration}, {changes}: {outcome}");
-        }
-    }
-}
-
-#[test]
-fn a_new_member_knows_the_deletions_of_its_donor() {
-    let mut drill = Drill::new([true, true]);
-    [Step::Delete(0), Step::Settle].into_iter().try_for_each(|step| drill.run_step(step)).unwrap();
-    let members = &mut drill.cluster.members;
-    members[2].world.hsm = members[0].hsm().new_member(members[2].hsm().identity().clone());
-    members[2].log_in();
-    drill.now -= 1000;
-    [Step::Restore(2), Step::Settle].into_iter().try_for_each(|step| drill.run_step(step)).unwrap();
-    assert!(drill.exists);
-}
-
-/// Members of different releases pass these bytes on.
-#[test]
-fn timestamps_keep_their_encoding() {
-    let mut drill = Drill::new([false, false]);
-    for (step, entry) in [
-        (Step::Delete(0), "ffffffff0f020000000000000000000000000f4240"),
-        (Step::Restore(0), "ffffffff0f010000000000000000000000000f4241"),
+fn whether_the_key_exists_after_replication() {
+    for (sequence, exists) in [
+        ("0 delete; 1 share dave; 2 label x", false),
+        // A restoration beats a deletion that has not heard of it, whatever the clocks say. The deletion can be
+        // repeated.
+        ("1 clock 100000; 012 delete; 0 restore", true),
+        ("1 restore; 0 delete", true),
+        ("1 restore; 0 delete; settle; 0 delete", false),
+        ("0 clock 100000; 012 delete; 0 restore; settle; 1 delete", false),
+        // An old directory brings nothing back, although the tombstone has been settled.
+        ("2 save; 012 delete; settle; 012 restart; 2 revert", false),
+        ("2 restore; 2 save; 2 delete; 01 delete; 2 revert", false),
+        ("012 delete; settle; 2 replace 0; 01 replace 2; 1 restore", true),
+        ("1 lose key", true),
     ] {
-        drill.run_step(step).unwrap();
-        let past = drill.cluster.members[0].hsm().offer(&[drill.handle]).remove(0).past;
-        assert_eq!(data_encoding::HEXLOWER.encode(&encode(past.versions.last().unwrap()).unwrap()), entry);
+        assert_eq!(play(sequence).settled_shares() != "deleted", exists, "{sequence}");
     }
 }
 
-/// Members of different releases must drop the same entries.
 #[test]
-fn a_timestamp_takes_the_place_of_a_version_in_a_full_history() {
-    let mut drill = Drill::new([false, false]);
-    drill.run_step(Step::Restore(0)).unwrap();
-    (0..=255).chain(0..50).try_for_each(|label| drill.run_step(Step::Relabel(0, label))).unwrap();
-
-    let past = drill.cluster.members[0].hsm().offer(&[drill.handle]).remove(0).past;
-
-    assert_eq!(past.versions[0].changes, u32::MAX, "the timestamp");
-    assert_eq!(past.versions[1].changes, past.changes - 255);
-    assert_eq!(past.versions.len(), 256 + 64);
+fn a_restoration_outlasts_any_number_of_changes() {
+    let mut replay = play("012 delete; 0 restore");
+    for label in 0..300 {
+        replay.play(&format!("0 label {label}"));
+    }
+    assert_eq!(replay.settled_shares(), "bob,carol");
 }
 
-/// Members of different releases must merge to the same result.
 #[test]
-fn a_deletion_applies_to_a_key_with_which_it_has_only_a_timestamp_in_common() {
-    let mut drill = Drill::new([false, false]);
-    drill.run_step(Step::Restore(0)).unwrap();
-    let member = &mut drill.cluster.members[0];
-    let mut deletion = member.hsm().offer(&[drill.handle]).remove(0);
-    assert_eq!(deletion.past.versions.len(), 1, "the timestamp");
-    (deletion.key, deletion.version.state) = (None, KeyState::DELETED);
-
-    member.world.apply(member.hsm().replicate_keys(vec![deletion], 0).events);
-
-    assert_eq!(member.hsm().version(drill.handle).unwrap().state, KeyState::DELETED);
+fn a_restoration_has_the_rights_of_its_copy() {
+    assert_eq!(
+        play("012 unshare bob; 012 share dave; 012 delete; settle; 0 restore").settled_shares(),
+        "bob,carol"
+    );
 }
 
-/// A cluster with one key, a copy of that key, and one clock.
-struct Drill {
-    cluster: Cluster,
-    handle: KeyHandle,
-    copy: MaskedObject,
-    now: u64,
-    /// Whether the last successful command created or restored the key.
-    exists: bool,
+#[test]
+fn a_deletion_fails_on_a_member_that_gets_a_copy_between_the_phases() {
+    assert_eq!(play("0 late 1 delete; 1 restore").run("retry"), Err(Refusal::Reserved));
 }
 
-impl Drill {
-    fn new([second, third]: [bool; 2]) -> Self {
-        let mut cluster = Cluster::new();
-        cluster.generate(0, &[false, second, third]);
-        let handle = cluster.keys[0];
-        let copy = cluster.members[0].send(ALICE, 1, ExtractKey { handle }).unwrap();
-        Self { cluster, handle, copy, now: 1_000_000, exists: true }
+#[test]
+fn members_no_longer_compare_a_settled_tombstone() {
+    let mut replay = play("012 delete");
+    assert_eq!(replay.members[0].hashes().len(), 1);
+    assert!(replay.play("settle").members[0].hashes().is_empty());
+    assert_eq!(replay.run("0 create"), Err(Refusal::KeySuperseded));
+}
+
+#[test]
+fn a_copy_with_another_owner_replaces_the_key_on_all_members() {
+    let mut replay = play("settle");
+    let of_dave = CopiedKey { owner: (UserType::Cu, "dave".to_owned()), ..plain_key() };
+    replay.members[0].send(crate::key_users::OFFICER, 1, insertion(of_dave, OnConflict::Replace)).unwrap();
+    assert_eq!(replay.play("settle").key(2).unwrap().owner.1, "dave");
+}
+
+#[test]
+fn a_fence_stops_the_creation_of_a_key_but_not_its_replication() {
+    const OTHER: SessionId = SessionId(9);
+    let mut replay = Replay::new();
+    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] });
+    let [maker, holder, lacking] = &mut replay.members;
+    let key = maker.send(ALICE, 1, CreateKeys { source, properties: Vec::new() }).unwrap()[0];
+    let object = maker.send(ALICE, 2, ExtractKey { handle: key.handle }).unwrap();
+    let commit = InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Commit };
+    maker.world.execute(&model::login(UserType::Cu, "alice", true), OTHER);
+    assert_eq!(maker.send(OTHER, 3, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
+
+    holder.send(ALICE, 4, commit.clone()).unwrap();
+    assert!(holder.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
+    for member in [maker, lacking] {
+        assert!(!member.send(ALICE, 5, FenceKey { key }).unwrap().has_key);
+        assert_eq!(member.send(ALICE, 4, commit.clone()), Err(Refusal::KeySuperseded));
+        assert_eq!(member.send(ALICE, 6, DescribeKey { handle: key.handle }), Err(Refusal::InvalidHandle));
     }
 
-    fn run_step(&mut self, step: Step) -> Result<(), TestCaseError> {
-        self.cluster.operations += 1;
-        let handle = self.handle;
-        match step {
-            Step::Delete(node) => self.exists &= !self.execute(node, DeleteKey { handle }),
-            Step::Restore(node) => {
-                let place = HandleChoice::SameHandle;
-                let insert = InsertKey { object: self.copy.clone(), place, existing: OnConflict::Replace };
-                prop_assert!(self.execute(node, insert));
-                self.exists = true;
-            }
-            Step::Relabel(node, label) => {
-                // The member may lack the key.
-                let _ = self.cluster.members[node].change(
-                    self.cluster.operations,
-                    handle,
-                    KeyChange::Label(label),
-                );
-            }
-            Step::Exchange(to, from) => drop(self.cluster.exchange(to, from)?),
-            Step::Settle => {
-                (0..6).try_for_each(|_| self.cluster.exchange_all())?;
-                let versions = self.cluster.versions(handle);
-                prop_assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
-                prop_assert_eq!(
-                    versions[0].is_some_and(|version| version.state != KeyState::DELETED),
-                    self.exists
-                );
-            }
-            Step::Restart(node) => {
-                self.replace(node, |hsm| Hsm::from_snapshot(&encode(&hsm.snapshot()).unwrap()).unwrap());
-            }
-            Step::Forget(node) => {
-                self.run_step(Step::Settle)?;
-                self.replace(node, |hsm| hsm.clone_as(hsm.identity().clone()));
-            }
-        }
-        Ok(())
-    }
+    replay.settle();
+    assert!(replay.members.iter().all(|member| member.hsm().key_ref(key.handle) == Ok(key)));
+}
 
-    /// Executes a request with its timestamps, as the daemon does, and returns whether it succeeded.
-    fn execute(&mut self, node: usize, operation: impl Operation) -> bool {
-        let request = operation.into_request();
-        let world = &mut self.cluster.members[node].world;
-        let before = world.hsm.clone();
-        let decision = world.execute_with_id(&request, ALICE, OperationId(self.cluster.operations));
-        world.apply(before.timestamps(&request, &decision, self.now));
-        matches!(decision.verdict, Verdict::Reply(_))
-    }
+#[test]
+fn a_creation_has_the_same_record_on_every_member() {
+    let replay = play("0 restart");
+    assert!(replay.members.iter().all(|member| member.hashes() == replay.members[0].hashes()));
+}
 
-    fn replace(&mut self, node: usize, new: impl FnOnce(&Hsm) -> Hsm) {
-        let member = &mut self.cluster.members[node];
-        member.world.hsm = new(member.hsm());
-        member.deletions = deletions(member.hsm().identity().node_id);
-        member.log_in();
+/// Inserts `object` under a new handle on member 0, and returns what was left out, and the result.
+fn insert_anew(replay: &mut Replay, object: CopiedKey) -> (Vec<Right>, Result<CopiedKey, Refusal>) {
+    let member = &mut replay.members[0];
+    let insert = InsertKey { place: HandleChoice::NewHandle, ..insertion(object, OnConflict::Compare) };
+    let left_out = member.send(ALICE, 1, ListLeftOut { object: insert.object.clone() }).unwrap();
+    (left_out, member.send(ALICE, 2, insert).map(|outcome| member.key(*outcome.id()).unwrap()))
+}
+
+#[test]
+fn an_old_masked_object_gives_back_nothing_that_was_withdrawn() {
+    let bob = || Right::Share("bob".to_owned());
+    for (sequence, expected) in [
+        ("settle", vec![]),
+        ("012 unshare bob", vec![bob()]),
+        ("012 unshare bob; 012 share bob", vec![]),
+        ("012 unshare bob; 012 delete; settle", vec![bob()]),
+        ("012 deleteUser bob", vec![bob()]),
+        ("012 deleteUser bob; 012 createUser bob", vec![bob()]),
+        ("012 deleteUser bob; 012 createUser bob; 0 lose key", vec![bob()]),
+        ("0 lose bob", vec![bob()]),
+        ("012 decrypt 0", vec![Right::Permission(Attribute::Decrypt)]),
+        ("012 unextractable; 012 delete", vec![Right::Permission(Attribute::Extractable)]),
+        ("012 wrap_with_trusted 1; 012 delete", vec![Right::Unguarded]),
+    ] {
+        let rights = |key: &CopiedKey| {
+            let shares = key.shared_with.iter().map(|(_, name)| Right::Share(name.clone()));
+            Vec::from_iter(key.attributes.rights().chain(shares))
+        };
+
+        let (left_out, inserted) = insert_anew(&mut play(sequence), plain_key());
+
+        assert_eq!(left_out, expected, "{sequence}");
+        let kept: Vec<_> =
+            rights(&plain_key()).into_iter().filter(|right| !expected.contains(right)).collect();
+        assert_eq!(rights(&inserted.unwrap()), kept, "{sequence}");
     }
+}
+
+#[test]
+fn an_old_masked_object_of_a_quorum_key_is_refused_if_too_few_users_remain() {
+    let object = || restricted(plain_key(), &["quorum-3"]);
+    let (left_out, inserted) = insert_anew(&mut play("012 deleteUser bob"), object());
+    assert_eq!((left_out.len(), inserted.err()), (1, Some(Refusal::KeyQuorumNeedsUser)));
+
+    let (_, inserted) = insert_anew(&mut play("0 restore quorum-3 approved-1"), object());
+    assert_eq!(inserted.err(), Some(Refusal::CopyIsOlder));
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hsm::{CopiedKey, CopiedObject, Material, ReplicationOutcome, SessionId, Wrapped};
+use hsm::{CopiedKey, CopiedObject, Material, SessionId, Wrapped};
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::key_properties::KeyProperties;
@@ -13,8 +13,9 @@ use protocol::user::UserType;
 use wire::frame::encode;
 
 use crate::key_users::{ALICE, OFFICER};
+use crate::keys;
 use crate::members::Member;
-use crate::{keys, model};
+use crate::sequences::play;
 
 pub(crate) const HANDLE: KeyHandle = KeyHandle(6);
 
@@ -65,35 +66,28 @@ const KEPT_FROM_OWNER: [&str; 8] = [
 ];
 
 #[test]
-fn a_merged_key_has_the_restrictions_of_both_versions_and_no_other() {
-    for (of_later, of_earlier) in pairs() {
-        let version = |restriction| restricted(trusted_key(), &[restriction]);
-        let mut expected = restricted(trusted_key(), &[of_later, of_earlier]);
-        expected.attributes.label = "later".to_owned();
+fn after_concurrent_changes_a_key_has_the_restrictions_of_both_and_no_other() {
+    for (one, other) in pairs() {
+        let mut replay = play("settle");
+        insert(&mut replay.members[0], OFFICER, trusted_key());
+        replay.settle();
+        // A copy that keeps a right grants it, but only against the withdrawals that it has heard of.
+        insert(&mut replay.members[0], OFFICER, restricted(trusted_key(), &[one]));
+        insert(&mut replay.members[1], OFFICER, restricted(trusted_key(), &[other]));
 
-        for mut members in both_directions(&version(of_later), &version(of_earlier)) {
-            assert_eq!(pull(&mut members).taken, [HANDLE]);
-            assert_eq!(fields(&key_of(&members[0])), fields(&expected), "{of_later}, {of_earlier}");
-        }
+        replay.settle();
+
+        let expected = restricted(trusted_key(), &[one, other]);
+        assert_eq!(fields(&key_of(&replay.members[2])), fields(&expected), "{one}, {other}");
     }
 }
 
 #[test]
-fn of_two_wrap_templates_that_of_the_version_with_more_changes_wins() {
-    for mut members in both_directions(&with_wrap_template(0), &with_wrap_template(1)) {
-        pull(&mut members);
-        assert_eq!(key_of(&members[0]).properties, with_wrap_template(0).properties);
-    }
-}
-
-#[test]
-fn keys_with_different_values_or_owners_are_not_merged() {
-    let of_bob = CopiedKey { owner: crypto_user("bob"), shared_with: Vec::new(), ..plain_key() };
-    for other in [other_key(), of_bob] {
-        for mut members in both_directions(&plain_key(), &other) {
-            assert_eq!(pull(&mut members).unordered, [HANDLE]);
-        }
-    }
+fn of_two_concurrent_wrap_templates_all_members_take_the_same() {
+    let replay = play("0 template 0; 1 template 1; settle");
+    assert!(
+        replay.members.iter().all(|member| key_of(member).properties == with_wrap_template(1).properties)
+    );
 }
 
 #[test]
@@ -107,6 +101,11 @@ fn an_owners_copy_adds_its_restrictions_and_lifts_none_that_are_for_good() {
         let mut expected = restricted(plain_key(), &[kept, of_copy]);
         if of_present == "unmodifiable" {
             expected.attributes = present.attributes.clone();
+        }
+        let quorum = expected.m_value.max(expected.properties.use_quorum.unwrap_or(0));
+        if expected.shared_with.len() + 1 < quorum.into() {
+            // The HSM refuses a copy that leaves the quorum too few users.
+            continue;
         }
 
         let inserted = after_owners_copy(Some(present), restricted(plain_key(), &[of_copy]));
@@ -159,6 +158,8 @@ pub(crate) fn plain_key() -> CopiedKey {
         m_value: 0,
         approved: 0,
         properties: KeyProperties::default(),
+        withdrawn: Vec::new(),
+        has_encrypted: false,
     }
 }
 
@@ -178,13 +179,6 @@ pub(crate) fn restricted(mut key: CopiedKey, names: &[&str]) -> CopiedKey {
 
 pub(crate) fn wrap_template(encrypt: u8) -> KeyTemplates {
     KeyTemplates { wrap: vec![(Attribute::Encrypt, Value::Byte(encrypt))], unwrap: Vec::new() }
-}
-
-/// Returns a member that has all users of [`plain_key`].
-pub(crate) fn new_member(node_id: u32) -> Member {
-    let mut member = Member::new(node_id);
-    member.world.apply(vec![model::user(20, UserType::Cu, "carol")]);
-    member
 }
 
 pub(crate) fn insertion(key: CopiedKey, existing: OnConflict) -> InsertKey {
@@ -212,36 +206,8 @@ fn crypto_user(name: &str) -> (UserType, String) {
     (UserType::Cu, name.to_owned())
 }
 
-/// Returns two members with concurrent versions of a key, in either order. `later` gets more changes than `earlier`.
-fn both_directions(later: &CopiedKey, earlier: &CopiedKey) -> [[Member; 2]; 2] {
-    let member = |node_id, key: &CopiedKey, labels: &[&str]| {
-        let mut member = new_member(node_id);
-        for label in labels {
-            let mut key = key.clone();
-            key.attributes.label = (*label).to_owned();
-            insert(&mut member, OFFICER, key);
-        }
-        member
-    };
-    let with_later = || member(0, later, &["first", "later"]);
-    let with_earlier = || member(1, earlier, &["earlier"]);
-    [[with_later(), with_earlier()], [with_earlier(), with_later()]]
-}
-
-/// Offers the second member's key to the first. The offer has the users' names in another letter case.
-fn pull([to, from]: &mut [Member; 2]) -> ReplicationOutcome {
-    let mut offers = from.hsm().offer(&[HANDLE]);
-    let key = offers[0].key.as_mut().unwrap();
-    for (_, name) in key.shared_with.iter_mut().chain([&mut key.owner]) {
-        name.make_ascii_uppercase();
-    }
-    let outcome = to.hsm().replicate_keys(offers, 0);
-    to.world.apply(outcome.events.clone());
-    outcome
-}
-
 fn after_owners_copy(present: Option<CopiedKey>, copy: CopiedKey) -> CopiedKey {
-    let mut member = new_member(0);
+    let mut member = Member::new(0);
     if let Some(present) = present {
         insert(&mut member, OFFICER, present);
     }
@@ -250,12 +216,12 @@ fn after_owners_copy(present: Option<CopiedKey>, copy: CopiedKey) -> CopiedKey {
 }
 
 fn insert(member: &mut Member, caller: SessionId, key: CopiedKey) {
-    let id = member.world.history.len() as u128;
+    let id = member.world.history.len() as u128 + 1000;
     member.send(caller, id, insertion(key, OnConflict::Replace)).unwrap();
 }
 
 fn key_of(member: &Member) -> CopiedKey {
-    member.hsm().offer(&[HANDLE]).remove(0).key.unwrap()
+    member.key(HANDLE).unwrap()
 }
 
 /// Returns all fields that may differ between two versions of one key, in a form that can be compared and printed.

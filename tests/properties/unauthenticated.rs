@@ -30,7 +30,7 @@ impl Flood {
             round,
             caller: self.session,
             worked: None,
-            keys: Vec::new(),
+            terms: Default::default(),
         };
         match self.engine.decide(attempt).await {
             Verdict::Refused(refusal) => refusal,

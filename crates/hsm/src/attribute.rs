@@ -30,19 +30,18 @@ impl Decide for AmendKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let handle = self.handle;
         let key = context.own_key(handle)?;
-        let set = |attribute, value| Event::AttributeSet { handle, attribute, value };
-        Ok(Accepted::with_event(match &self.amendment {
-            Amendment::Unmodifiable => {
-                let properties = KeyProperties { unmodifiable: true, ..key.properties.clone() };
-                Event::KeyPropertiesSet { handle, properties }
+        let Some((attribute, value)) = self.amendment.attribute() else {
+            let properties = KeyProperties { unmodifiable: true, ..key.properties.clone() };
+            return Ok(Accepted::with_event(Event::KeyPropertiesSet { handle, properties }));
+        };
+        match &self.amendment {
+            _ if key.properties.unmodifiable => Err(Refusal::AttributeReadOnly.into()),
+            Amendment::Id(id) if id.len() > MAX_ID => Err(Refusal::InvalidInput.into()),
+            Amendment::Unextractable if key.attributes.class == KeyClass::Public => {
+                Err(Refusal::InvalidInput.into())
             }
-            _ if key.properties.unmodifiable => return Err(Refusal::AttributeReadOnly.into()),
-            Amendment::Id(id) if id.len() <= MAX_ID => set(Attribute::Id, Value::Text(id.clone())),
-            Amendment::Unextractable if key.attributes.class != KeyClass::Public => {
-                set(Attribute::Extractable, Value::Byte(0))
-            }
-            _ => return Err(Refusal::InvalidInput.into()),
-        }))
+            _ => Ok(Accepted::with_event(Event::AttributeSet { handle, attribute, value })),
+        }
     }
 }
 
@@ -63,6 +62,9 @@ impl Decide for SetAttribute {
         }
 
         let after = attributes_after(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
+        if after.trusted && !key.attributes.trusted {
+            context.hsm.keys.check_trustable(key)?;
+        }
         let handle = self.handle;
         let attribute = self.attribute;
         let value = self.value.clone();

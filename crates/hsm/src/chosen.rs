@@ -197,7 +197,7 @@ impl Hsm {
     }
 
     fn remembers_deletion(&self, handle: KeyHandle) -> bool {
-        self.tombstones.has_handle(handle) || self.histories.get(handle).is_some()
+        self.records.deleted_under(handle).next().is_some()
     }
 }
 

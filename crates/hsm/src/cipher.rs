@@ -75,8 +75,8 @@ impl Decide for VerifyCode {
 }
 
 impl Context<'_> {
-    fn encrypt(&self, Encrypt { key, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
-        let key = self.cipher_key(*key, mechanism, KeyClass::Public)?;
+    fn encrypt(&self, Encrypt { key: handle, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
+        let key = self.cipher_key(*handle, mechanism, KeyClass::Public)?;
         let protects_keys = self.hsm.keys.protects_keys(key);
         if !key.attributes.encrypt || (protects_keys && mechanism.reveals_blocks()) {
             return Err(Refusal::KeyUnfit.into());
@@ -91,7 +91,8 @@ impl Context<'_> {
             mechanism: mechanism.clone(),
             data: data.clone(),
         };
-        Ok(Accepted::read(self.computed(computation, ComputationOutput::wrapped)?.clone()))
+        let encrypted = self.computed(computation, ComputationOutput::wrapped)?.clone();
+        Ok(Accepted::new(encrypted, key.encryption_events(*handle)))
     }
 
     fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {

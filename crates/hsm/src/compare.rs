@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::hash::sha256;
 use super::{
-    Accepted, Context, Decide, Hsm, Key, PasswordHash, RuleError, RuleResult, User, Work, WorkOutput,
+    Accepted, Context, Decide, Hsm, Key, PasswordHash, Record, RuleError, RuleResult, User, Work, WorkOutput,
 };
 use protocol::compare::{
     Fingerprint, KeyFingerprint, KeyFingerprints, PAGE, PrintKeys, PrintUsers, UserDetails, UserFingerprint,
@@ -37,7 +37,7 @@ impl Decide for PrintUsers {
             id: *id,
             user_type: user.user_type,
             name: user.name.as_str().to_owned(),
-            details: prints.next().map(|prints| details(user, *prints)),
+            details: prints.next().map(|prints| details(user, *prints, context.hsm.credentials_stamp(*id))),
         };
         Ok(Accepted::read(UserFingerprints { family, users: users().map(row).collect() }))
     }
@@ -65,13 +65,14 @@ impl Decide for PrintKeys {
 
 /// Returns a user's details. `method` is the fingerprint of the password hash's algorithm, cost and salt, and
 /// `password` is the fingerprint of the whole hash.
-fn details(user: &User, (method, password): (Fingerprint, Fingerprint)) -> UserDetails {
+fn details(user: &User, (method, password): (Fingerprint, Fingerprint), stamp: u64) -> UserDetails {
     UserDetails {
         method,
         password,
         quorum_key: user.quorum_key.as_ref().map(|key| short_hash(&key.public_key.bytes())),
         second_factor: user.has_second_factor(),
         locked: user.is_locked_out(),
+        stamp,
     }
 }
 
@@ -101,8 +102,8 @@ struct CachedFingerprints {
     handle: KeyHandle,
     value: Fingerprint,
     attributes: Fingerprint,
-    /// The approximate number of bytes that the attributes and the fingerprint take in the key's masked object, which
-    /// is the encrypted form in which HSMs copy the key.
+    /// The approximate number of bytes that the attributes, the fingerprint and the names of the key's record take in
+    /// the key's masked object, which is the encrypted form in which HSMs copy the key.
     size: usize,
 }
 
@@ -113,38 +114,29 @@ impl CachedFingerprints {
     /// Both hashes include `material.fingerprint`, a keyed hash of the value that only HSMs of this clone family can
     /// compute. The hash of the value also includes the handle. Otherwise anyone who can create keys could find a short
     /// value by creating a key for every candidate, and comparing the fingerprints.
-    fn of(handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> Self {
+    fn of(hsm: &Hsm, handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> Self {
         let fingerprint = &key.material.fingerprint;
         fill(buffer, &[b"value", &handle.0.to_be_bytes(), fingerprint]);
         let value = short_hash(buffer);
         fill(buffer, &[b"attributes", fingerprint]);
         // Encoding these types cannot fail.
         *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
-        // HSMs of different releases must agree on the hash. So each property is appended only if the key has it, and
-        // in the form in which the release that introduced it appended it.
-        if let Some(templates) = &key.properties.templates {
-            *buffer = postcard::to_extend(templates, std::mem::take(buffer)).unwrap_or_default();
-        }
-        buffer.extend(key.properties.unmodifiable.then_some(1));
-        if let Some(newer_properties) = key.properties.of_list_only() {
-            *buffer = postcard::to_extend(&newer_properties, std::mem::take(buffer)).unwrap_or_default();
-        }
-        Self { handle, value, attributes: short_hash(buffer), size: buffer.len() }
+        *buffer = postcard::to_extend(&key.properties, std::mem::take(buffer)).unwrap_or_default();
+        let rights = hsm.records.of(handle).into_iter().flat_map(Record::known_rights);
+        let names = rights.map(|right| right.user().map_or(0, str::len).saturating_add(NAME_OVERHEAD)).sum();
+        Self { handle, value, attributes: short_hash(buffer), size: buffer.len().saturating_add(names) }
     }
 }
 
 impl Hsm {
     fn key_fingerprint(&self, handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> KeyFingerprint {
-        let cached = *key.prints.0.get_or_init(|| CachedFingerprints::of(handle, key, buffer));
+        let cached = *key.prints.0.get_or_init(|| CachedFingerprints::of(self, handle, key, buffer));
         // The cached fingerprints depend on the handle. A key normally has only one handle, but if this one differs,
         // they must be computed again.
         let cached =
-            if cached.handle == handle { cached } else { CachedFingerprints::of(handle, key, buffer) };
-        let name_size = |id: &UserId| {
-            self.users.get(id).map_or(0, |user| user.name.as_str().len().saturating_add(NAME_OVERHEAD))
-        };
-        let names = [&key.owner].into_iter().chain(&key.shared_with).map(name_size).sum::<usize>();
-        let size = [cached.size, key.material.wrapped.0.len(), names, OVERHEAD].into_iter().sum::<usize>();
+            if cached.handle == handle { cached } else { CachedFingerprints::of(self, handle, key, buffer) };
+        let owner = self.users.get(&key.owner).map_or(0, |user| user.name.as_str().len());
+        let size = [cached.size, key.material.wrapped.0.len(), owner, OVERHEAD].into_iter().sum::<usize>();
         KeyFingerprint {
             handle,
             owner: key.owner,
@@ -160,9 +152,9 @@ impl Hsm {
 
 /// The size of the rest of a masked object, in bytes: header, nonce, tag, handle and lengths. Names,
 /// attributes, encrypted value and fingerprint are counted separately.
-const OVERHEAD: usize = 60;
+const OVERHEAD: usize = 64;
 
-/// The bytes that accompany each user's name in a masked object: one for the user's type, and one for the length.
+/// The bytes that accompany each right in a masked object: one for its kind, and one for the length of the name.
 const NAME_OVERHEAD: usize = 2;
 
 /// Replaces the contents of `buffer` with the concatenation of `parts`.

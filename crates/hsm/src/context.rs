@@ -95,7 +95,7 @@ impl Context<'_> {
             );
         }
         let refused = |refusal| vec![BatchItem { key: None, refusal: Some(refusal) }];
-        let (verdict, mut events, items) = match self.evaluate(request) {
+        let (verdict, mut events, items) = match self.evaluate_commit(request) {
             Ok(Accepted { reply, events, key, batch }) => {
                 let items = batch.unwrap_or_else(|| vec![BatchItem { key, refusal: None }]);
                 (Verdict::Reply(reply), events, items)
@@ -172,6 +172,19 @@ impl Context<'_> {
     /// Returns the user who is logged in on the caller's session.
     pub(super) fn user(&self) -> Result<(UserId, &User), Refusal> {
         self.hsm.user_of(self.caller).ok_or(Refusal::NotLoggedIn)
+    }
+
+    /// Like [`evaluate`](Self::evaluate), but returns the events in the form in which they replicate.
+    fn evaluate_commit(&self, request: &Request) -> RuleResult<Reply> {
+        match self.evaluate(request) {
+            Ok(accepted) => Ok(Accepted { events: self.recorded(request, accepted.events)?, ..accepted }),
+            Err(RuleError::Refused(refusal))
+                if let Some(reply) = self.reply_if_replicated(request, refusal) =>
+            {
+                Ok(Accepted::read(reply))
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// Runs all checks, and then the rule.

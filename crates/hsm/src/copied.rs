@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::{Material, PasswordHash, QuorumKey};
 use protocol::attribute::Attributes;
-use protocol::key::{Curve, KeyHandle};
+use protocol::key::KeyHandle;
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
+use protocol::right::Right;
 use protocol::user::UserType;
 
 /// The plaintext of a masked object. Users are given by name, because their IDs differ between HSMs.
-#[derive(Clone, Deserialize)]
-#[serde(from = "Encoded")]
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(from = "Encoded", into = "Encoded")]
 pub enum CopiedObject {
     /// A key with its owner, sharing and quorum.
     Key(CopiedKey),
@@ -34,9 +35,16 @@ pub struct CopiedKey {
     pub m_value: u8,
     /// The number of approved changes, and the key's marks; see [`Key::approved`](crate::Key::approved).
     pub approved: u32,
-    /// The key's properties. This struct's format predates them, so a [`CopiedObject`] encodes them after the struct.
+    /// The key's properties. This struct's format predates them and the following fields, so a [`CopiedObject`]
+    /// encodes those after the struct.
     #[serde(skip)]
     pub properties: KeyProperties,
+    /// The rights that were withdrawn from the key, as opposed to never having been granted. Inserting the copy
+    /// withdraws them too.
+    #[serde(skip)]
+    pub withdrawn: Vec<Right>,
+    #[serde(skip)]
+    pub has_encrypted: bool,
 }
 
 /// A copy of a user for another HSM.
@@ -47,59 +55,55 @@ pub struct CopiedUser {
     pub name: String,
     pub password: PasswordHash,
     pub quorum_key: Option<QuorumKey>,
+    /// The stamp of the credentials, which a [`CopiedObject`] encodes after the struct.
+    #[serde(skip)]
+    pub stamp: u64,
 }
 
-/// The serialized form. A key is written as the first variant that holds its properties.
-#[derive(Serialize)]
-enum EncodedRef<'a> {
-    Key(&'a CopiedKey),
-    User(&'a CopiedUser),
-    KeyWithTemplates(&'a CopiedKey, &'a KeyTemplates),
-    UnmodifiableKey(&'a CopiedKey, Option<&'a KeyTemplates>),
-    KeyWithProperties(&'a CopiedKey, &'a KeyProperties),
-}
-
-/// The owned counterpart of [`EncodedRef`], for deserializing.
-#[derive(Deserialize)]
+/// The serialized form. Only earlier releases wrote the variants before the last two.
+#[derive(Serialize, Deserialize)]
 enum Encoded {
-    Key(CopiedKey),
-    User(CopiedUser),
+    BareKey(CopiedKey),
+    UnstampedUser(CopiedUser),
     KeyWithTemplates(CopiedKey, Arc<KeyTemplates>),
     UnmodifiableKey(CopiedKey, Option<Arc<KeyTemplates>>),
     KeyWithProperties(CopiedKey, KeyProperties),
+    Key { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
+    User(CopiedUser, u64),
 }
 
-impl Serialize for CopiedObject {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let encoded = match self {
-            // Only this variant can hold a separate quorum for use, or the curve P-224.
-            Self::Key(key)
-                if key.properties.use_quorum.is_some() || key.properties.curve == Some(Curve::P224) =>
-            {
-                EncodedRef::KeyWithProperties(key, &key.properties)
-            }
-            Self::Key(key) => match key.properties.templates.as_deref() {
-                templates if key.properties.unmodifiable => EncodedRef::UnmodifiableKey(key, templates),
-                Some(templates) => EncodedRef::KeyWithTemplates(key, templates),
-                None => EncodedRef::Key(key),
+impl From<CopiedObject> for Encoded {
+    fn from(object: CopiedObject) -> Self {
+        match object {
+            CopiedObject::Key(key) => Self::Key {
+                properties: key.properties.clone(),
+                withdrawn: key.withdrawn.clone(),
+                has_encrypted: key.has_encrypted,
+                key,
             },
-            Self::User(user) => EncodedRef::User(user),
-        };
-        encoded.serialize(serializer)
+            CopiedObject::User(user @ CopiedUser { stamp, .. }) => Self::User(user, stamp),
+        }
     }
 }
 
 impl From<Encoded> for CopiedObject {
     fn from(encoded: Encoded) -> Self {
-        let (key, templates, unmodifiable) = match encoded {
-            Encoded::User(user) => return Self::User(user),
-            Encoded::KeyWithProperties(key, properties) => return Self::Key(CopiedKey { properties, ..key }),
-            Encoded::Key(key) => (key, None, false),
-            Encoded::KeyWithTemplates(key, templates) => (key, Some(templates), false),
-            Encoded::UnmodifiableKey(key, templates) => (key, templates, true),
+        let implied = |key: &CopiedKey, templates, unmodifiable| KeyProperties {
+            templates,
+            unmodifiable,
+            ..KeyProperties::implied_by(&key.attributes)
         };
-        let properties =
-            KeyProperties { templates, unmodifiable, ..KeyProperties::implied_by(&key.attributes) };
-        Self::Key(CopiedKey { properties, ..key })
+        let (properties, key) = match encoded {
+            Encoded::Key { key, properties, withdrawn, has_encrypted } => {
+                return Self::Key(CopiedKey { properties, withdrawn, has_encrypted, ..key });
+            }
+            Encoded::User(user, stamp) => return Self::User(CopiedUser { stamp, ..user }),
+            Encoded::UnstampedUser(user) => return Self::User(user),
+            Encoded::KeyWithProperties(key, properties) => (properties, key),
+            Encoded::BareKey(key) => (implied(&key, None, false), key),
+            Encoded::KeyWithTemplates(key, templates) => (implied(&key, Some(templates), false), key),
+            Encoded::UnmodifiableKey(key, templates) => (implied(&key, templates, true), key),
+        };
+        Self::Key(CopiedKey { properties, has_encrypted: key.attributes.may_have_encrypted(), ..key })
     }
 }

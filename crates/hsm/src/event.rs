@@ -3,6 +3,9 @@
 //!
 //! In the names of the variants, *followed* means replicated from another HSM, and a *bare* key is a key without its
 //! properties. A *token* is a quorum token, which collects approvals.
+//!
+//! A token key is deleted, shared or given an attribute by [`Event::RecordJoined`]. The events that are named after
+//! those changes are for the keys that are not stored, although earlier releases wrote them for all keys.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,12 +14,14 @@ use super::audit::{AuditRecord, CountedRecord, KeyRecord};
 use super::idempotency::CommittedOperation;
 use super::key_format;
 use super::mutual_tls::MutualTlsChange;
-use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, SessionId, User};
+use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, Record, SessionId, User};
 use protocol::attribute::{Attribute, Value};
+use protocol::dots::Dots;
 use protocol::key::{KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
 use protocol::quorum::{Service, Token};
+use protocol::search::KeyRef;
 use protocol::stored_certificate::{CertificateId, StoredCertificate};
 use protocol::user::{UserId, UserType};
 
@@ -86,7 +91,7 @@ pub enum Event {
     Unlocked(UserId),
     /// The form of [`KeyReplicated`](Self::KeyReplicated) that earlier releases wrote, without the key's properties.
     BareKeyFollowed { handle: KeyHandle, key: Option<Key>, past: History },
-    /// All HSMs of the cluster know that these keys are deleted, so this HSM drops the keys' histories.
+    /// All members had seen the deletion of these keys. Only earlier releases wrote this.
     DeletionsForgotten(Vec<KeyHandle>),
     /// A record about a key was appended to the audit log.
     KeyRecorded(KeyRecord),
@@ -124,7 +129,8 @@ pub enum Event {
         /// and ends with its session, until the client commits it.
         session: Option<SessionId>,
     },
-    /// A key and its history were replicated from another HSM. A `key` of `None` is a deletion.
+    /// A key and its history were replicated from another HSM. A `key` of `None` is a deletion. Only earlier
+    /// releases wrote this.
     KeyReplicated {
         handle: KeyHandle,
         #[serde(with = "key_format::optional")]
@@ -138,7 +144,7 @@ pub enum Event {
     SessionsClosed { user: UserId, at: u64 },
     /// A key that this HSM lacks was changed or deleted on the other HSMs. A creation of the key that arrives here late
     /// must not undo that.
-    KeyFenced(protocol::search::KeyRef),
+    KeyFenced(KeyRef),
     /// A session key or a provisional token key got this handle. The store keeps only this event of such a key, so that
     /// the handle is not assigned again after a restart.
     HandleAssigned(KeyHandle),
@@ -147,9 +153,22 @@ pub enum Event {
     ValueMarked([u8; 32]),
     /// A test removed a user from this HSM only. Unlike a deletion, that does not unshare any key on the other HSMs.
     UserLost(UserId),
-    /// A key was deleted, or deliberately copied here, at this time in microseconds since the Unix epoch. If HSMs
-    /// disagree on whether the key exists, the later time wins.
+    /// A key was deleted, or deliberately copied here, at this time in microseconds since the Unix epoch. Only earlier
+    /// releases wrote this.
     KeyTimestamped { handle: KeyHandle, at: u64 },
+    /// A client's change, or another member's record, was joined into the record of a key. If the HSM lacks the key,
+    /// and the result says that it exists, [`KeyCreated`](Self::KeyCreated) follows.
+    RecordJoined { key: KeyRef, record: Box<Record> },
+    /// This HSM or another member has deleted the CU with this name, in lower case, which withdraws all their shares.
+    SharesEnded { name: String, dots: Dots },
+    /// All members have the tombstones of these keys.
+    TombstonesSettled(Vec<KeyRef>),
+    /// A test removed a key and its record from this HSM only.
+    KeyLost(KeyRef),
+    /// A key has encrypted data for the first time.
+    KeyHasEncrypted(KeyHandle),
+    /// A user's new credentials got this stamp, which tells on which HSM they are newer.
+    CredentialsStamped { id: UserId, stamp: u64 },
 }
 
 impl Event {
@@ -197,6 +216,12 @@ impl Event {
             | Self::HandleAssigned(_)
             | Self::ValueMarked(_)
             | Self::UserLost(_)
+            | Self::RecordJoined { .. }
+            | Self::SharesEnded { .. }
+            | Self::TombstonesSettled(_)
+            | Self::KeyLost(_)
+            | Self::KeyHasEncrypted(_)
+            | Self::CredentialsStamped { .. }
             | Self::KeyTimestamped { .. }
             | Self::KeyReplicated { .. }
             | Self::DeletionsForgotten(_)

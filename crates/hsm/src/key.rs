@@ -71,6 +71,10 @@ pub struct Key {
     /// separately.
     #[serde(skip)]
     pub properties: KeyProperties,
+    /// Whether the key has encrypted data, which trusting the key would make unreadable. One HSM sets this during
+    /// ordinary use, so no comparison of keys includes it. Only the key's record stores it.
+    #[serde(skip)]
+    pub has_encrypted: bool,
     /// The hashes by which clients compare this key between HSMs, cached until the key changes.
     #[serde(skip)]
     pub prints: FingerprintCache,
@@ -113,16 +117,9 @@ impl Key {
         (2..=self.shared_with.len().saturating_add(1).min(MAX_SHARED)).contains(&m.into())
     }
 
-    /// Returns whether the key has enough users for one of its two M values, but would have too few without these
-    /// users. A key that is below an M value already loses nothing more by that value.
-    pub(super) fn needs_any_of(&self, users: &[UserId]) -> bool {
-        let falls_below = |m: u8| {
-            // The owner is always one of the key's users.
-            let needed = usize::from(m).saturating_sub(1);
-            let remaining = || self.shared_with.iter().filter(|user| !users.contains(user)).count();
-            needed > 0 && self.shared_with.len() >= needed && remaining() < needed
-        };
-        falls_below(self.m_value) || self.properties.use_quorum.is_some_and(falls_below)
+    /// Returns the number of shares that the key needs for both of its M values. The owner is always one of its users.
+    pub(super) fn needed_shares(&self) -> usize {
+        usize::from(self.m_value.max(self.properties.use_quorum.unwrap_or_default())).saturating_sub(1)
     }
 
     pub(super) fn description(&self) -> KeyDescription {
@@ -249,9 +246,7 @@ impl Decide for ShareKey {
         let key = context.own_key(self.handle)?;
         let is_public = key.attributes.class == KeyClass::Public;
         let exceeds_limit = match self.sharing {
-            Sharing::Share => {
-                key.shared_with.iter().chain(&self.users).collect::<BTreeSet<_>>().len() > MAX_SHARED
-            }
+            Sharing::Share => context.hsm.exceeds_shares(self, MAX_SHARED),
             Sharing::Unshare if self.users.iter().all(|user| key.shared_with.contains(user)) => false,
             Sharing::Unshare => return Err(Refusal::InvalidInput.into()),
         };
@@ -259,7 +254,7 @@ impl Decide for ShareKey {
             return Err(Refusal::InvalidInput.into());
         }
         context.hsm.check_shareable_with(&self.users, key.owner)?;
-        if self.sharing == Sharing::Unshare && key.needs_any_of(&self.users) {
+        if self.sharing == Sharing::Unshare && context.hsm.needs_any_of(self.handle, key, &self.users) {
             return Err(Refusal::KeyQuorumNeedsUser.into());
         }
         let handle = self.handle;
@@ -326,7 +321,6 @@ impl Hsm {
     /// Quorum tokens that were issued for the handle are removed.
     pub(super) fn insert_key(&mut self, handle: KeyHandle, key: &Key, session: Option<SessionId>) {
         self.tokens.remove_for_key(handle);
-        self.lost_shares.forget(handle);
         match session {
             // For this key, the store keeps only `Event::HandleAssigned`. Replaying that event after a restart calls
             // `mark_latest`, so the same method must be called here.
@@ -338,8 +332,34 @@ impl Hsm {
 
     pub(super) fn delete_key(&mut self, handle: KeyHandle) {
         self.tokens.remove_for_key(handle);
-        self.lost_shares.forget(handle);
         self.keys.remove(handle);
+    }
+
+    /// Returns whether a request adds a share to a key that would then have more than `limit`. A key can have more
+    /// already, after concurrent grants on different HSMs.
+    pub(super) fn exceeds_shares(&self, share: &ShareKey, limit: usize) -> bool {
+        let Ok(key) = self.keys.get(share.handle) else { return false };
+        let shown = key.shared_with.iter().chain(&share.users).collect::<BTreeSet<_>>().len();
+        shown > key.shared_with.len() && shown.saturating_add(self.missing_users(share.handle, key)) > limit
+    }
+
+    /// Returns the token keys whose quorum [needs](Self::needs_any_of) this user.
+    pub(super) fn keys_needing(&self, user: UserId) -> impl Iterator<Item = (KeyHandle, &Key)> {
+        self.token_keys().filter(move |(handle, key)| self.needs_any_of(*handle, key, &[user]))
+    }
+
+    /// Returns whether a key has enough users for one of its two M values, but would have too few without these users.
+    /// A key that is below an M value already loses nothing more by that value. Users whom this HSM lacks count, so
+    /// that all HSMs refuse alike.
+    fn needs_any_of(&self, handle: KeyHandle, key: &Key, users: &[UserId]) -> bool {
+        let falls_below = |m: u8| {
+            // The owner is always one of the key's users.
+            let count =
+                key.shared_with.len().saturating_add(self.missing_users(handle, key)).saturating_add(1);
+            let leaving = key.shared_with.iter().filter(|user| users.contains(user)).count();
+            count >= m.into() && count.saturating_sub(leaving) < m.into()
+        };
+        [key.m_value].into_iter().chain(key.properties.use_quorum).filter(|m| *m > 1).any(falls_below)
     }
 
     /// Returns a hash of all token keys with their owners, sharing and M values. HSMs with the same keys have the same

@@ -35,6 +35,7 @@ impl From<BareKey> for Key {
             m_value,
             approved,
             properties,
+            has_encrypted: false,
             prints: FingerprintCache::default(),
         }
     }

@@ -109,12 +109,6 @@ impl Keys {
         self.session.get(&handle).map(|(_, key)| key).filter(|key| key.attributes.token)
     }
 
-    /// Returns the keys whose quorum [needs](Key::needs_any_of) this user.
-    pub(super) fn needing(&self, user: UserId) -> impl Iterator<Item = (KeyHandle, &Key)> {
-        let needing = self.token.iter().filter(move |(_, key)| key.needs_any_of(&[user]));
-        needing.map(|(handle, key)| (*handle, key.as_ref()))
-    }
-
     pub(super) fn owns_any(&self, user: UserId) -> bool {
         self.token.values().any(|key| key.owner == user)
             || self.session.values().any(|(_, key)| key.owner == user)
@@ -222,20 +216,30 @@ impl Keys {
         self.next_index = self.next_index.max(before.next_index);
     }
 
-    /// Returns whether the token keys of the two collections are unmodified clones of each other. This compares only
-    /// pointers.
-    pub(super) fn is_same(&self, other: &Self) -> bool {
-        self.token.ptr_eq(&other.token)
-    }
-
     /// Unshares every token key that is shared with this user. That does not count as an approved change.
     pub(super) fn forget_user(&mut self, user: UserId) {
-        for handle in self.shared_with(user) {
-            if let Some(key) = self.token.get_mut(&handle) {
-                change(key, |key| {
-                    key.shared_with.remove(&user);
-                });
-            }
+        self.shared_with(user).into_iter().for_each(|handle| self.set_share(handle, user, false));
+    }
+
+    /// Makes a token key show whether it is shared with a user.
+    pub(super) fn set_share(&mut self, handle: KeyHandle, user: UserId, is_shared: bool) {
+        if self.token.get(&handle).is_some_and(|key| key.shared_with.contains(&user) != is_shared)
+            && let Some(key) = self.token.get_mut(&handle)
+        {
+            change(key, |key| {
+                if is_shared {
+                    key.shared_with.insert(user)
+                } else {
+                    key.shared_with.remove(&user)
+                };
+            });
+        }
+    }
+
+    /// Sets [`Key::has_encrypted`] on a token key that was just decoded, without the cost of [`change`](Self::change).
+    pub(super) fn mark_encrypted(&mut self, handle: KeyHandle) {
+        if let Some(key) = self.token.get_mut(&handle) {
+            Arc::make_mut(key).has_encrypted = true;
         }
     }
 
@@ -250,9 +254,7 @@ impl Keys {
     }
 
     pub(super) fn set(&mut self, handle: KeyHandle, attribute: Attribute, value: &Value) {
-        // The change may withdraw trust or grant it, so the trust is recorded both before and after.
-        self.remember_trust(handle);
-        self.change(handle, |key| {
+        self.change_trust(handle, |key| {
             // The rule that produced the event has already validated the value.
             let _ = key.attributes.set(attribute, value);
             // A change of an attribute that only a CO sets does not count as approved by the key's users. But when a CO
@@ -261,7 +263,19 @@ impl Keys {
                 count_approval(key);
             }
         });
+    }
+
+    /// Like [`change`](Self::change), for a change that may withdraw trust or grant it.
+    pub(super) fn change_trust(&mut self, handle: KeyHandle, modify: impl FnOnce(&mut Key)) {
         self.remember_trust(handle);
+        self.change(handle, modify);
+        self.remember_trust(handle);
+    }
+
+    /// Gives keys the properties that [`properties`](Self::properties) has returned.
+    pub(super) fn set_properties(&mut self, all: Vec<(KeyHandle, KeyProperties)>) {
+        all.into_iter()
+            .for_each(|(handle, properties)| self.change(handle, |key| key.properties = properties));
     }
 
     /// Returns the properties of all token keys that have any.
@@ -369,6 +383,7 @@ mod tests {
             m_value,
             approved,
             properties: Default::default(),
+            has_encrypted: false,
             prints,
         }
     }

@@ -6,7 +6,8 @@
 //! gets outside facts from [`Env`], and requests slow work with [`Verdict::Needs`].
 //!
 //! A *rule* is the code that decides one operation. The modules mirror those of [`protocol`]: an operation's rule is in
-//! the file of the same name. The directory `replication` decides between two HSMs' copies of a key.
+//! the file of the same name. The directory `replication` joins the changes that different HSMs have made to a
+//! key, and `earlier` reads the data of releases before 2.0.0.
 
 mod approval;
 mod attestation;
@@ -23,6 +24,7 @@ mod copied;
 mod creation;
 mod derivation;
 mod device;
+mod earlier;
 mod event;
 mod handles;
 mod hash;
@@ -30,6 +32,7 @@ mod idempotency;
 mod import;
 mod inventory;
 mod key;
+mod key_copy;
 mod key_format;
 mod key_mark;
 mod key_properties;
@@ -66,10 +69,9 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use protocol::device::Member;
-use protocol::message::Round;
+use protocol::message::{Round, Terms};
 use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
-use protocol::search::KeyRef;
 use protocol::user::UserId;
 use protocol::{ClusterType, Refusal, Reply, Request};
 
@@ -79,6 +81,7 @@ pub use chosen::{Choice, ChoiceError, ChosenNumbers};
 pub use compare::FingerprintCache;
 pub use computation::{Computation, ComputationOutput};
 pub use copied::{CopiedKey, CopiedObject, CopiedUser};
+pub use earlier::{History, HsmWithoutCredentials, Replay};
 pub use event::Event;
 pub use idempotency::{CommittedOperation, Credentials, IdempotencyCache, RequestHash};
 pub use key::{FIRST_INDEX, Key, Wrapped};
@@ -87,12 +90,10 @@ pub use mutual_tls::MutualTlsChange;
 pub use protocol::restriction::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
-pub use replication::{
-    History, KeyState, MAX_TOMBSTONES, OfferedKey, ReplicationOutcome, Version, VersionOrder,
-};
+pub use replication::{MAX_TOMBSTONES, OfferedKey, Record, RecordHash, ReplicationOutcome, Stamper};
 pub use second_factor::Challenge;
 pub use session::SessionId;
-pub use stored::{EVENTS, HsmWithoutCredentials, SNAPSHOT, StoredFormatError};
+pub use stored::{EVENTS, SNAPSHOT, StoredFormatError};
 pub use stored_certificate::{CertificateVersion, OfferedCertificate};
 pub use token::MAX_TOKENS;
 pub use totals::Totals;
@@ -100,14 +101,13 @@ pub use unlock::Unlock;
 pub use user::{PasswordHash, User, UserName};
 pub use work::{Material, NewKey, Work, WorkOutput};
 
-use audit::{AuditHead, AuditRecord};
+use audit::AuditHead;
 pub use audit::{AuditedCommand, CommandCount, CountedRecord, KeyRecord};
 use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
 use key::MAX_SHARED;
 use keys::Keys;
-use lost::LostShares;
 use quorum::MValues;
-use replication::{Histories, Tombstones};
+use replication::{Recent, Records};
 use second_factor::Challenges;
 use session::Sessions;
 use stored_certificate::StoredCertificates;
@@ -127,31 +127,28 @@ pub struct Hsm {
     audit: AuditHead,
     /// The number of approvals (the M of M of N) that each quorum service, such as user management, requires.
     m_values: MValues,
-    /// The version history of each key. A snapshot stores it separately, as the format of this struct
-    /// predates it.
+    /// What replication knows of the token keys, and of deleted keys and users. The format of this struct predates
+    /// this field and those up to `credentials_stamps`, so a snapshot stores them separately. The later fields are not
+    /// stored, and a restart clears them.
     #[serde(skip)]
-    histories: Histories,
-    /// The applications' certificates. A snapshot stores this field separately too, and the following fields up to
-    /// `lost_shares`. The fields after `lost_shares` are not stored, and a restart clears them.
+    records: Records,
+    /// The applications' certificates.
     #[serde(skip)]
     certificates: StoredCertificates,
     #[serde(skip)]
     mutual_tls: MutualTls,
     #[serde(skip)]
     cluster_type: ClusterType,
-    /// The deleted keys, which a late request or an old copy must not bring back.
-    #[serde(skip)]
-    tombstones: Tombstones,
     /// When each user's sessions were last closed, in microseconds since the Unix epoch.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
-    /// For each key, the users that it was shared with when a test removed those users from this HSM alone.
+    /// For each user, a number that is greater on the HSM whose credentials for that user were set later.
     #[serde(skip)]
-    lost_shares: LostShares,
+    credentials_stamps: OrdMap<UserId, u64>,
     /// The keys that were changed or deleted on other HSMs while this HSM lacked them. A creation of such a key that
     /// arrives late must not undo that change.
     #[serde(skip)]
-    fences: Tombstones,
+    fences: Recent<()>,
     #[serde(skip)]
     sessions: Sessions,
     /// The quorum tokens, which collect approvals.
@@ -185,8 +182,10 @@ pub struct Env<'a> {
     pub certificates: &'a Certificates,
     /// The result of the [`Work`] that the previous attempt to decide this request asked for, if any.
     pub worked: Option<&'a WorkOutput>,
-    /// The keys that the client expects the request's handles to refer to.
-    pub keys: &'a [KeyRef],
+    /// The keys that the client expects the request's handles to refer to, and the context of its change.
+    pub terms: &'a Terms,
+    /// The source of this HSM's dots.
+    pub stamper: &'a Stamper,
 }
 
 /// The outcome of deciding a request.
@@ -227,7 +226,6 @@ impl Hsm {
         let last_record = events.iter().rposition(is_record);
         for (index, event) in events.iter().enumerate() {
             if is_record(event) && Some(index) != last_record {
-                self.histories.end_request();
                 self.sessions.note_login_record(event);
             } else {
                 self.apply(event);
@@ -244,8 +242,9 @@ impl Hsm {
             Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,
             Event::Started => self.start(),
             Event::UserCreated { id, user } => self.insert_user(*id, user.clone()),
-            Event::UserDeleted(id) => self.remove_user(*id),
-            Event::UserLost(id) => self.lose_user(*id),
+            Event::UserDeleted(id) | Event::UserLost(id) => self.remove_user(*id),
+            Event::SharesEnded { name, dots } => self.end_shares(name, dots),
+            Event::CredentialsStamped { id, stamp } => drop(self.credentials_stamps.insert(*id, *stamp)),
             Event::PasswordChanged { id, user_type, password } => {
                 self.replace_password(*id, *user_type, password);
             }
@@ -255,28 +254,30 @@ impl Hsm {
             Event::LoginJoined { session, user } => self.join(*session, *user),
             Event::LoggedOut(session) => self.log_out(*session),
             Event::SessionsClosed { user, at } => drop(self.sessions_closed.insert(*user, *at)),
-            Event::Performed(performed) => {
-                self.histories.attribute_to(performed.id);
-                self.committed.remember(performed.clone());
-            }
-            Event::Recorded(record) => self.set_audit_head(record),
-            Event::KeyRecorded(record) => self.set_audit_head(&record.to_record()),
+            Event::Performed(performed) => self.committed.remember(performed.clone()),
+            Event::Recorded(record) => self.audit = record.head(),
+            Event::KeyRecorded(record) => self.audit = record.to_record().head(),
             Event::Unlocked(id) => self.forget_failures(*id),
             Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
-            Event::KeyCreated { handle, key, session } => self.apply_creation(*handle, key, *session),
-            Event::KeyDeleted(handle) => self.apply_deletion(*handle),
+            Event::KeyCreated { handle, key, session } => {
+                self.insert_key(*handle, key, *session);
+                if session.is_none() {
+                    self.record_creation(*handle, key);
+                }
+            }
+            Event::RecordJoined { key, record } => self.join_record(*key, record),
+            Event::TombstonesSettled(keys) => keys.iter().for_each(|key| self.records.settle(*key)),
+            Event::KeyDeleted(handle) => self.delete_key(*handle),
+            Event::KeyLost(key) => {
+                self.records.forget(*key);
+                self.delete_key(key.handle);
+            }
             Event::HandleAssigned(handle) => self.keys.mark_latest(self.identity.node_id, *handle),
             Event::ValueMarked(fingerprint) => self.mark_value(*fingerprint),
-            Event::KeyTimestamped { handle, at } => self.apply_timestamp(*handle, *at),
+            Event::KeyHasEncrypted(handle) => self.restrict_key(*handle, |key| key.has_encrypted = true),
             Event::KeyFenced(key) => self.fence(*key),
-            Event::KeyShared { handle, users, sharing } => {
-                self.track_changes(&[*handle], |hsm| hsm.keys.share(*handle, users, *sharing));
-            }
-            Event::AttributeSet { handle, attribute, value } => {
-                self.track_changes(&[*handle], |hsm| hsm.keys.set(*handle, *attribute, value));
-            }
-            Event::KeyReplicated { handle, key, past } => self.apply_replicated(*handle, key.as_ref(), past),
-            Event::DeletionsForgotten(all) => all.iter().for_each(|handle| self.histories.forget(*handle)),
+            Event::KeyShared { handle, users, sharing } => self.keys.share(*handle, users, *sharing),
+            Event::AttributeSet { handle, attribute, value } => self.keys.set(*handle, *attribute, value),
             Event::QuorumKeySet { id, key } => self.set_quorum_key(*id, key.as_ref()),
             Event::MValueSet { service: Service::Cluster, m } => self.mutual_tls.m_value = *m,
             Event::MValueSet { service, m } => self.m_values.set(*service, *m),
@@ -293,13 +294,19 @@ impl Hsm {
             Event::CertificateRemoved(id) => self.certificates.remove(*id),
             Event::CertificateFollowed(offered) => self.certificates.set_version(offered),
             Event::MutualTlsChanged(change) => self.change_mutual_tls(change),
-            Event::KeyPropertiesSet { handle, properties } => self.set_properties(*handle, properties),
-            Event::BareKeyCreated { .. }
+            Event::KeyPropertiesSet { handle, properties } => {
+                self.restrict_key(*handle, |key| key.properties = properties.clone());
+            }
+            // Only earlier releases wrote these events, and `Replay` applies them.
+            Event::KeyReplicated { .. }
+            | Event::KeyTimestamped { .. }
+            | Event::DeletionsForgotten(_)
+            | Event::BareKeyCreated { .. }
             | Event::BareKeyFollowed { .. }
             | Event::KeyFrozen(_)
             | Event::KeyCameFrozen(_)
             | Event::KeyTemplatesSet { .. }
-            | Event::KeyTemplatesCopied { .. } => self.apply_earlier(event),
+            | Event::KeyTemplatesCopied { .. } => {}
         }
     }
 
@@ -334,11 +341,11 @@ impl Hsm {
     }
 
     /// Returns an HSM for a clone of the cluster. The new HSM has this HSM's users, keys and quorum settings, but its
-    /// own history and audit log.
+    /// own audit log.
     #[must_use]
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
-        keys.move_to(identity.node_id, self.tombstones.handles());
+        keys.move_to(identity.node_id, self.records.deleted_handles());
 
         Self {
             keys,
@@ -349,15 +356,13 @@ impl Hsm {
             committed: IdempotencyCache::default(),
             audit: AuditHead::default(),
             m_values: self.m_values,
-            // The clone is another cluster, so no member has older versions of its keys.
-            histories: Histories::default(),
+            records: self.records.without_tombstones(),
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
             cluster_type: self.cluster_type,
-            tombstones: Tombstones::default(),
             sessions_closed: self.sessions_closed.clone(),
-            lost_shares: self.lost_shares.clone(),
-            fences: Tombstones::default(),
+            credentials_stamps: self.credentials_stamps.clone(),
+            fences: Recent::default(),
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),
@@ -382,18 +387,10 @@ impl Hsm {
         &self.identity
     }
 
-    /// Makes this record the head of the audit log. A record also ends a command, so the keys that were changed so far
-    /// must not be attributed to the next operation.
-    fn set_audit_head(&mut self, record: &AuditRecord) {
-        self.histories.end_request();
-        self.audit = record.head();
-    }
-
     /// Counts a reboot, and drops everything that does not survive a restart.
     fn start(&mut self) {
         self.reboots = self.reboots.saturating_add(1);
-        self.histories.end_request();
-        self.fences = Tombstones::default();
+        self.fences = Recent::default();
         self.sessions = Sessions::default();
         self.tokens = Tokens::default();
         self.challenges = Challenges::default();

@@ -13,9 +13,11 @@ impl Hsm {
     pub fn apply_decision(&mut self, events: Vec<Event>) -> Vec<Event> {
         let is_session_key =
             |handle: &KeyHandle| self.keys.token(*handle).is_err() && self.keys.get(*handle).is_ok();
-        let session_keys: Vec<_> =
+        let mut session_keys: Vec<_> =
             events.iter().filter_map(Event::changed_key).filter(is_session_key).collect();
         self.apply_all(&events);
+        // The decision may have made a token key of a session key.
+        session_keys.retain(|handle| self.keys.token(*handle).is_err());
         let to_stored = |event: Event| match event {
             Event::KeyCreated { handle, session: Some(_), .. } => Some(Event::HandleAssigned(handle)),
             event if event.changed_key().is_some_and(|handle| session_keys.contains(&handle)) => None,
@@ -27,7 +29,7 @@ impl Hsm {
 
 impl Event {
     /// Returns whether a stored event only records what sessions have done, such as a login or an audit record. Such an
-    /// event changes no user, token key or setting.
+    /// event changes nothing that a client can read.
     #[must_use]
     pub fn is_bookkeeping(&self) -> bool {
         matches!(
@@ -35,6 +37,7 @@ impl Event {
             Self::LoggedIn { .. }
                 | Self::LoggedOut(_)
                 | Self::HandleAssigned(_)
+                | Self::KeyHasEncrypted(_)
                 | Self::Performed(_)
                 | Self::Recorded(_)
                 | Self::KeyRecorded(_)
@@ -45,6 +48,7 @@ impl Event {
     /// Returns the existing key that the event changes or deletes.
     fn changed_key(&self) -> Option<KeyHandle> {
         let (Self::KeyDeleted(handle)
+        | Self::KeyHasEncrypted(handle)
         | Self::KeyShared { handle, .. }
         | Self::AttributeSet { handle, .. }
         | Self::KeyPropertiesSet { handle, .. }) = self

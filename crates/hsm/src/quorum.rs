@@ -369,7 +369,15 @@ mod tests {
             cluster_by_hardware: certificate(),
             owner: None,
         };
-        let env = &Env { now: 0, members: &[], max_connections: 1, certificates, worked: None, keys: &[] };
+        let env = &Env {
+            now: 0,
+            members: &[],
+            max_connections: 1,
+            certificates,
+            worked: None,
+            terms: &Default::default(),
+            stamper: &crate::Stamper::new(1),
+        };
         match (SetMValue { service, m }).decide(&Context { hsm, caller: SessionId(1), env, chosen: None }) {
             Ok(_) => Ok(()),
             Err(RuleError::Refused(refusal)) => Err(refusal),

@@ -13,6 +13,7 @@ use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
 use protocol::key::{FindHeldKeys, KeyHandle};
 use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
+use protocol::message::Terms;
 use protocol::search::{KeyRef, SearchKeys};
 
 impl Decide for SearchKeys {
@@ -53,7 +54,9 @@ impl Context<'_> {
     /// in, every reference is rejected, so that the client learns nothing about keys.
     pub(super) fn check_key_refs(&self) -> Result<(), Refusal> {
         let is_expected = |key: &KeyRef| self.user().is_ok() && self.hsm.key_ref(key.handle) == Ok(*key);
-        if self.env.keys.iter().all(is_expected) { Ok(()) } else { Err(Refusal::InvalidHandle) }
+        let Terms { keys, context, .. } = self.env.terms;
+        let mut expected = keys.iter().chain(context.iter().flat_map(|context| &context.key));
+        if expected.all(is_expected) { Ok(()) } else { Err(Refusal::InvalidHandle) }
     }
 }
 

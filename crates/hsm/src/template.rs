@@ -142,5 +142,15 @@ fn build_key(new: &NewKey, template: &Template, owner: UserId) -> Key {
     let material = new.material.clone();
     let prints = FingerprintCache::default();
     let properties = KeyProperties::implied_by(&attributes);
-    Key { attributes, material, owner, shared_with, m_value, approved: 0, properties, prints }
+    Key {
+        attributes,
+        material,
+        owner,
+        shared_with,
+        m_value,
+        approved: 0,
+        properties,
+        has_encrypted: false,
+        prints,
+    }
 }

@@ -20,6 +20,7 @@ use std::collections::BTreeSet;
 use super::key_mark::TRUSTED;
 use super::keys::Keys;
 use super::{Event, Hsm, Key};
+use protocol::Refusal;
 use protocol::attribute::{Attribute, Value};
 use protocol::key::KeyHandle;
 
@@ -62,8 +63,20 @@ impl Keys {
             attribute: Attribute::WrapWithTrusted,
             value: Value::Byte(1),
         };
-        let unguarded = related().filter(|(_, key)| !key.attributes.wrap_with_trusted);
-        unguarded.map(guard).chain(marking_events(related().map(|(_, key)| key))).collect()
+        // A key that is guarded already gets the event too, or a concurrent copy on another HSM could lift its guard.
+        related().map(guard).chain(marking_events(related().map(|(_, key)| key))).collect()
+    }
+
+    /// Rejects trusting a key if that would make data unreadable: a related key has encrypted data, and a related key
+    /// can still decrypt. An owner who has turned `decrypt` off on all of them has given up that data.
+    pub(super) fn check_trustable(&self, key: &Key) -> Result<(), Refusal> {
+        let related = || self.all().map(|(_, other)| other).filter(|other| other.is_related_to(key));
+        let decrypts = |key: &Key| key.attributes.decrypt && !self.protects_keys(key);
+        if related().any(|key| key.has_encrypted) && related().any(decrypts) {
+            Err(Refusal::KeyHasEncrypted)
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns the event that marks the value of a key that is being wrapped, if the key protects keys. The wrapped
@@ -87,6 +100,13 @@ impl Keys {
     }
 }
 
+impl Key {
+    /// Returns the event that records this key's first encryption of data. `handle` is the key's own.
+    pub(super) fn encryption_events(&self, handle: KeyHandle) -> Vec<Event> {
+        if self.has_encrypted { Vec::new() } else { vec![Event::KeyHasEncrypted(handle)] }
+    }
+}
+
 impl Hsm {
     /// Returns the events that mark the keys that an earlier release trusted without marking them, so that copies of
     /// those keys are marked, too. The daemon applies these events when it starts.
@@ -100,11 +120,7 @@ impl Hsm {
     pub(super) fn mark_value(&mut self, fingerprint: [u8; 32]) {
         let mut handles = self.keys.mark_value(fingerprint);
         handles.retain(|handle| self.keys.get(*handle).is_ok_and(|key| can_be_marked(key)));
-        self.track_changes(&handles, |hsm| {
-            for handle in &handles {
-                hsm.keys.change(*handle, |key| key.approved |= TRUSTED);
-            }
-        });
+        handles.into_iter().for_each(|handle| self.restrict_key(handle, |key| key.approved |= TRUSTED));
     }
 }
 

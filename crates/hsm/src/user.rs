@@ -7,8 +7,6 @@
 //! Each rule implements `Decide`: it works out a request's reply and its *events*, without changing the HSM. Applying
 //! the events later makes the change. The caller's permissions have been checked before a rule runs.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
@@ -162,7 +160,7 @@ fn already_exists_error(create: &CreateUser, context: &Context<'_>, user: &User)
 impl Decide for DeleteUser {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         let id = deletable_user(self, context)?;
-        if context.hsm.keys.needing(id).next().is_some() {
+        if context.hsm.keys_needing(id).next().is_some() {
             return Err(Refusal::KeyQuorumNeedsUser.into());
         }
         Ok(Accepted::with_event(Event::UserDeleted(id)))
@@ -211,8 +209,7 @@ impl Decide for ListKeysNeeding {
             |owner| context.hsm.users.get(&owner).map(|user| user.name.folded()).unwrap_or_default();
         let keys = context
             .hsm
-            .keys
-            .needing(id)
+            .keys_needing(id)
             .map(|(handle, key)| NeedingKey { handle, owner: name_of(key.owner) });
         Ok(Accepted::read(keys.collect()))
     }
@@ -284,29 +281,20 @@ impl Hsm {
 
     pub(super) fn insert_user(&mut self, id: UserId, user: User) {
         self.next_user = self.next_user.max(id.0.saturating_add(1));
-        self.restore_shares(id, &user);
+        if user.user_type == UserType::Cu {
+            self.give_shares(id, &user.name.folded());
+        }
         self.users.insert(id, user);
     }
 
-    /// Deletes a user. Each key that was shared with the user loses that share, and so gets a new version for
-    /// replication.
-    pub(super) fn remove_user(&mut self, id: UserId) {
-        // Another HSM may share a key with the user, although this HSM has ended that share or has never had it. The
-        // deletion then changes the key there, and must count as applied here. This HSM cannot tell which keys those
-        // are, so every key that has ever changed is tracked, too. Otherwise replication could conclude that this HSM
-        // has missed a revocation, and withdraw other users' shares. The tracking takes a few microseconds for each
-        // key, also when it is replayed, which is why the store writes a snapshot after a few deletions.
-        let shared = self.keys.shared_with(id);
-        let handles: BTreeSet<_> = shared.into_iter().chain(self.histories.changed_handles()).collect();
-        self.track_changes(&Vec::from_iter(handles), |hsm| hsm.erase_user(id));
-        // A key's history normally records the operation that changed the key. Another HSM that receives the key
-        // by replication can then answer a retry of that operation as done. That would be wrong here, because the other
-        // HSM has not deleted the user yet. `withhold_operation` keeps the deletion out of `History::operation`.
-        self.histories.withhold_operation();
+    /// Returns the stamp of a user's credentials, or 0 if they date from a release without stamps.
+    pub(super) fn credentials_stamp(&self, id: UserId) -> u64 {
+        self.credentials_stamps.get(&id).copied().unwrap_or_default()
     }
 
-    /// Deletes a user and the shares that the user holds, without giving the keys new versions.
-    pub(super) fn erase_user(&mut self, id: UserId) {
+    /// Removes a user from this HSM. Only [`Event::SharesEnded`] also withdraws the user's shares from the records.
+    pub(super) fn remove_user(&mut self, id: UserId) {
+        self.credentials_stamps.remove(&id);
         self.users.remove(&id);
         self.sessions_closed.remove(&id);
         self.keys.forget_user(id);

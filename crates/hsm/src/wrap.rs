@@ -162,14 +162,11 @@ fn unwrap_computation(operation: &UnwrapKey, wrapping: &Key) -> Computation {
 // therefore need a key that may encrypt or decrypt.
 impl Decide for WrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
-        if context.hsm.keys.protects_keys(context.wrapping_key(
-            self.wrapping,
-            Direction::Wrap,
-            &self.mechanism,
-        )?) {
+        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
+        if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
-        wrap_host(self, context)
+        Ok(Accepted { events: wrapping.encryption_events(self.wrapping), ..wrap_host(self, context)? })
     }
 }
 

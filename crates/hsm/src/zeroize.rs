@@ -30,14 +30,10 @@ impl Hsm {
     }
 
     /// Returns a new member for this HSM's cluster, with this HSM's users and keys. Unlike a [clone](Self::clone_as),
-    /// the new member knows the keys' versions and deletions, which it will compare with those of the other members.
+    /// the new member has the tombstones of the deleted keys.
     #[must_use]
     pub fn new_member(&self, identity: Identity) -> Self {
-        Self {
-            histories: self.histories.clone(),
-            tombstones: self.tombstones.clone(),
-            ..self.clone_as(identity)
-        }
+        Self { records: self.records.clone(), ..self.clone_as(identity) }
     }
 
     /// Returns this HSM with the users, keys and settings of another member, and the audit record of the rejoining. The

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::attribute::Attributes;
+use super::attribute::{Attribute, Attributes, Value};
 use super::key::{KeyDescription, KeyHandle};
 use super::metadata::RequestMetadata;
 
@@ -34,6 +34,18 @@ pub enum Amendment {
     Unextractable,
     /// Makes the key's attributes permanently read-only.
     Unmodifiable,
+}
+
+impl Amendment {
+    /// Returns the attribute that the amendment sets, with its value. No attribute stands for `Unmodifiable`.
+    #[must_use]
+    pub fn attribute(&self) -> Option<(Attribute, Value)> {
+        match self {
+            Self::Id(id) => Some((Attribute::Id, Value::Text(id.clone()))),
+            Self::Unextractable => Some((Attribute::Extractable, Value::Byte(0))),
+            Self::Unmodifiable => None,
+        }
+    }
 }
 
 /// Requests everything about a key except its value.

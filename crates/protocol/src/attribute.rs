@@ -115,6 +115,13 @@ impl Attributes {
             .find(|curve| self.key_type == KeyType::Ec && curve.key_length() == self.value_len)
     }
 
+    /// Returns whether a key with these attributes counts as having encrypted data, if it comes from a release that
+    /// did not record that.
+    #[must_use]
+    pub fn may_have_encrypted(&self) -> bool {
+        self.class == KeyClass::Secret && self.encrypt && self.decrypt
+    }
+
     /// Returns whether this is an Ed25519 key, which is the only curve with a 255-bit field.
     #[must_use]
     pub fn is_ed25519(&self) -> bool {
@@ -126,7 +133,7 @@ impl Attributes {
 pub const ED25519_BITS: u32 = 255;
 
 /// The value of one attribute.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Value {
     /// A one-byte value: a flag, a class or a key type.
     Byte(u8),
@@ -155,7 +162,7 @@ macro_rules! attributes {
         /// A key attribute.
         ///
         /// New variants must be appended: their order is the wire format.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[expect(missing_docs, reason = "each is the field of that name, in `Attributes`")]
         pub enum Attribute { $($name,)* }
 
@@ -304,7 +311,7 @@ impl Attributes {
         self.clone().flag_mut(attribute).copied()
     }
 
-    fn flag_mut(&mut self, attribute: Attribute) -> Option<&mut bool> {
+    pub(crate) fn flag_mut(&mut self, attribute: Attribute) -> Option<&mut bool> {
         Some(match attribute {
             Attribute::Token => &mut self.token,
             Attribute::Trusted => &mut self.trusted,

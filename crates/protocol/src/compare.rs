@@ -56,6 +56,9 @@ pub struct UserDetails {
     pub second_factor: bool,
     /// Whether the user is locked out.
     pub locked: bool,
+    /// A number that is greater for the credentials that were set later, or 0 if they date from before release 2.0.0.
+    /// Equal credentials may have different numbers.
+    pub stamp: u64,
 }
 
 /// Requests the fingerprints of token keys: a CU's own, or all for a CO or the AU.

@@ -72,8 +72,8 @@ impl KeyProperties {
 
     /// Returns the properties that no release before the tagged list knew, or `None` if the key has none.
     ///
-    /// Stored histories have hashes of keys, which include the templates, `unmodifiable` and the curve by other means.
-    /// Only the rest is hashed as a list.
+    /// The stores of releases before 2.0.0 have hashes of keys, which include the templates, `unmodifiable` and the
+    /// curve by other means. Only the rest is hashed as a list.
     #[must_use]
     pub fn of_list_only(&self) -> Option<Self> {
         let rest = Self { templates: None, unmodifiable: false, curve: None, ..self.clone() };

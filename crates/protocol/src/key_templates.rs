@@ -7,7 +7,7 @@ use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 
 /// PKCS #11's `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`. An empty template allows every key.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct KeyTemplates {
     /// The key wraps only keys that have these values.
     pub wrap: Values,

@@ -56,9 +56,20 @@ impl RequestMetadata for InsertKey {}
 pub enum HandleChoice {
     /// The copy gets the handle of the original, and counts as the same key.
     SameHandle,
-    /// The copy gets the next free handle, and counts as a separate key.
+    /// The copy gets the next free handle, and counts as a separate key. It lacks the rights that [`ListLeftOut`]
+    /// lists.
     NewHandle,
 }
+
+/// Lists the [rights](super::right::Right) that a masked key has, but would not get under a new handle. Those are the
+/// rights that have been withdrawn from its original, and the shares of users who are missing or were deleted.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ListLeftOut {
+    /// The result of an [`ExtractKey`].
+    pub object: MaskedObject,
+}
+
+impl RequestMetadata for ListLeftOut {}
 
 /// The result for each object of a batch, in order.
 pub type Rows<R> = Vec<Result<R, Refusal>>;
@@ -160,4 +171,6 @@ pub enum Difference {
     MValue,
     /// The public key that a user has registered for quorum approvals, or its use as a second factor.
     QuorumKey,
+    /// The user's credentials, which differ, were set later than those of the copy.
+    NewerCredentials,
 }

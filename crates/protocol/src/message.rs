@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Effect;
 use super::device::Member;
+use super::dots::ChangeContext;
 use super::key::KeyHandle;
 use super::quorum::Service;
 use super::search::KeyRef;
@@ -72,6 +73,9 @@ pub struct Terms {
     pub keys: Vec<KeyRef>,
     /// The reservation to take or release, in the dry run of a change that has a [`Resource`].
     pub reservation: Option<Reservation>,
+    /// What the dry run has seen, in the commit of a change that [has a context](Request::has_context). Without it,
+    /// the HSM uses what it sees itself.
+    pub context: Option<ChangeContext>,
 }
 
 /// What a call does with the reservation of a [`Resource`].
@@ -134,6 +138,14 @@ impl Request {
         Resource::of(self) == Some(Resource::Administration)
             || (self.effect() == Effect::Change && self.subject().is_some())
     }
+
+    /// Returns whether the dry run of this request gives a [`ChangeContext`]. That is so for a change of a key, and
+    /// for a change of a user, which may end shares or set credentials.
+    #[must_use]
+    pub fn has_context(&self) -> bool {
+        matches!(Resource::of(self), Some(Resource::Key(_)))
+            || (self.effect() == Effect::Change && self.subject().is_some())
+    }
 }
 
 /// The two rounds of a change.
@@ -160,10 +172,9 @@ pub type Response = Result<Option<Reply>, Refusal>;
 pub struct Notice {
     /// Whether the cluster's list of HSMs has changed since this connection last requested that list.
     pub members_changed: bool,
-    /// After the dry run of a change of a key, the key that the handle refers to on this HSM. The client can then make
-    /// sure that all HSMs would change the same key.
-    pub key: Option<KeyRef>,
-    /// After the commit of a change that [HSMs do not replicate](Request::needs_every_member), the cluster's members at
-    /// that moment. The client can then tell which members it has missed.
+    /// After the dry run of a change that [has a context](Request::has_context), what this HSM has seen.
+    pub context: Option<ChangeContext>,
+    /// After the commit of a change that [HSMs do not replicate](Request::needs_every_member), or of a token key's
+    /// deletion, the cluster's members at that moment. The client can then tell which members it has missed.
     pub members: Option<Vec<Member>>,
 }

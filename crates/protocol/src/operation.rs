@@ -42,8 +42,8 @@ use super::key_properties::{KeyProperties, ReadKeyProperties};
 use super::key_summary::{KeySummaries, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
-    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, MaskedObject,
-    Rows,
+    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, ListLeftOut,
+    MaskedObject, Rows,
 };
 pub use super::metadata::Access;
 use super::metadata::RequestMetadata;
@@ -56,6 +56,7 @@ use super::quorum::{
     Token, TokenRow,
 };
 use super::random::{GenerateRandom, RandomBytes};
+use super::right::Right;
 use super::search::{KeyRef, SearchKeys};
 use super::second_factor::{Digest, GetDigest};
 use super::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
@@ -340,4 +341,5 @@ operations! {
     ForceDeleteUser   -> (),                  Officer,       Change,  0xa1,   UserManagement;
     ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
     WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
+    ListLeftOut       -> Vec<Right>,          User,          None,    -,      -;
 }

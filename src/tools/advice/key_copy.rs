@@ -2,7 +2,7 @@
 //!
 //! A copy that an HSM accepts need not equal its original. If a CU makes the copy, the destination keeps its own value of
 //! `trusted`, and its own restrictions, such as an unextractable key or a higher M value. If a CO makes the copy, the
-//! destination only keeps an unmodifiable key unmodifiable.
+//! destination keeps only what never ends: an unmodifiable key stays so, and keeps its quorum and templates.
 //!
 //! A key's *M value* is the number of users who have to approve an operation with the key.
 
@@ -46,15 +46,20 @@ pub(crate) fn explain_remaining_differences(
     copier: UserType,
     source: &str,
 ) -> Vec<String> {
-    let (_, original_attributes) = original;
-    let (_, copy_attributes) = copy;
+    let (original_description, original_attributes) = original;
+    let (copy_description, copy_attributes) = copy;
     let stays_unmodifiable = copy_attributes.unmodifiable && !original_attributes.unmodifiable;
-    // If the key stays unmodifiable, that is one of the differences.
-    let differs_otherwise = differences(original, copy).len() > usize::from(stays_unmodifiable);
+    let keeps_quorum = copy_description.m_value > original_description.m_value.max(1);
+    // Each of those two is one of the differences.
+    let differs_otherwise =
+        differences(original, copy).len() > usize::from(stays_unmodifiable) + usize::from(keeps_quorum);
 
     let mut lines = Vec::new();
     if stays_unmodifiable {
         lines.push("No copy makes a key modifiable again.".to_owned());
+    }
+    if keeps_quorum {
+        lines.push("No copy removes or lowers a quorum.".to_owned());
     }
     if differs_otherwise && copier == UserType::Cu {
         lines.push(format!(

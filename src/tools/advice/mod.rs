@@ -31,4 +31,6 @@ pub(crate) use similar::{did_you_mean, similar_user};
 pub(crate) use start::{start_advice, start_advice_after};
 pub(crate) use tilde::tilde_hint;
 pub(crate) use trust::{TrustAdvice, trust_advice};
-pub(crate) use user_copy::{Passwords, has_same_credentials, stays_locked, user_changes};
+pub(crate) use user_copy::{
+    Passwords, has_newer_credentials, has_same_credentials, stays_locked, user_changes,
+};

@@ -13,6 +13,11 @@ pub(crate) fn has_same_credentials(one: &UserDetails, other: &UserDetails) -> bo
         == (other.password, other.quorum_key, other.second_factor)
 }
 
+/// Returns whether `one` has other credentials than `other`, which were set later.
+pub(crate) fn has_newer_credentials(one: &UserDetails, other: &UserDetails) -> bool {
+    one.stamp > other.stamp && !has_same_credentials(one, other)
+}
+
 /// Returns whether a copy leaves the user locked on the destination, although the user can log in on the source. A
 /// copy that replaces the user also unlocks the user. But if the credentials are the same, the HSM replaces nothing.
 pub(crate) fn stays_locked(source: &UserDetails, destination: &UserDetails) -> bool {

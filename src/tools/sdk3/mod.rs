@@ -1,5 +1,6 @@
 //! What `cloudhsm_mgmt_util` and `key_mgmt_util`, the two tools of Client SDK 3, share besides their grammar.
 
+mod address;
 mod approvals;
 mod attribute;
 mod certificate;
@@ -7,6 +8,7 @@ mod hsm_info;
 mod output_file;
 mod session_core;
 
+pub(crate) use address::format_address;
 pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;

@@ -1,8 +1,8 @@
-//! An HSM that cannot take a key fetches it again only when the key or its obstacle has changed.
+//! An HSM that cannot take a key does not fetch its value, which would flood the other member's audit log.
 
 use std::fs;
 
-use hsm::{Event, OfferedKey};
+use hsm::Event;
 use hsmd::storage::directory::HsmDirectory;
 use protocol::key::MAX_KEYS;
 use protocol::key::{HANDLES_PER_NODE, KeyHandle};
@@ -13,24 +13,38 @@ use testutils::process::{Process, hsmd, kmu, run, utf8, wait_until};
 use crate::consistency::replication::{REPLICATED, run_as_co, singlecmd, start_two_hsms};
 
 #[test]
-fn a_key_that_waits_for_a_user_is_sent_once_in_each_version() {
+fn a_key_that_waits_for_its_owner_is_sent_when_the_owner_arrives() {
     let (cluster, _first, second) = start_two_hsms();
     run_as_co(&cluster, "server 0\ncreateUser CU bob crypto12\ny").with_code(0);
-    run_on(&cluster, 0, "genSymKey -t 31 -s 32 -l shared -u 4");
+    let servers = cluster.servers();
+    cluster.write_servers(&servers[..1]);
+    let generate = "loginHSM -u CU -s bob -p crypto12\ngenSymKey -t 31 -s 32 -l waits\n";
+    run(&mut kmu(&[utf8(&cluster.config())]), generate).with_code(0);
+    cluster.write_servers(&servers);
     second.wait_for_log("a newer key waits");
 
     for (password, code) in [("wrong123", 1), ("crypto12", 0)] {
         cluster.play(&format!("loginHSM CU alice {password}\n")).with_code(code);
         replicate_another_key(&cluster, 0, &second);
     }
-    assert_eq!(times_sent(&cluster, 0, 6), 1);
+    assert_eq!(times_sent(&cluster, 0, 6), 0);
     assert_eq!(second.log().matches("a newer key waits").count(), 1);
-
-    cluster.play("server 0\nloginHSM CU alice crypto12\nsetAttribute 6 3 renamed\ny\n").with_code(0);
-    wait_until(|| times_sent(&cluster, 0, 6) == 2);
 
     run_as_co(&cluster, "server 0\nsyncUser 4 1").with_code(0);
     wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
+    assert_eq!(times_sent(&cluster, 0, 6), 1);
+}
+
+#[test]
+fn a_key_does_not_wait_for_a_user_with_whom_it_is_shared() {
+    let (cluster, _first, second) = start_two_hsms();
+    run_as_co(&cluster, "server 0\ncreateUser CU bob crypto12\ny").with_code(0);
+    run_on(&cluster, 0, "genSymKey -t 31 -s 32 -l shared -u 4");
+    second.wait_for_log(REPLICATED);
+
+    run_as_co(&cluster, "server 0\nsyncUser 4 1").with_code(0);
+
+    run_as_co(&cluster, "compareHSM").with_code(0);
 }
 
 #[test]
@@ -42,7 +56,7 @@ fn a_key_that_waits_for_a_handle_arrives_when_the_session_key_ends() {
 
     session.kill();
     first.wait_for_log(REPLICATED);
-    assert_eq!(times_sent(&cluster, 1, 6), 2);
+    assert_eq!(times_sent(&cluster, 1, 6), 1);
 }
 
 #[test]
@@ -57,22 +71,22 @@ fn a_full_hsm_fetches_only_the_keys_for_which_it_gets_room() {
 
     one_session.kill();
     second.wait_for_log(REPLICATED);
-    assert_eq!(times_pair_sent(), [2, 1]);
+    assert_eq!(times_pair_sent(), [1, 0]);
 
     other_session.kill();
     wait_until(|| second.log().matches(REPLICATED).count() == 2);
-    assert_eq!(times_pair_sent(), [2, 2]);
+    assert_eq!(times_pair_sent(), [1, 1]);
 }
 
 #[test]
-fn a_key_that_cannot_be_merged_is_sent_once() {
+fn a_key_whose_handle_another_key_has_is_not_sent() {
     let (cluster, first) = start_hsm_that_has_forgotten_key_6();
     run_on(&cluster, 0, "genSymKey -t 31 -s 32 -l different");
     let _second = cluster.run_hsm(1);
-    first.wait_for_log("changed on both HSMs");
+    first.wait_for_log("different keys under this handle");
 
     replicate_another_key(&cluster, 1, &first);
-    assert_eq!(times_sent(&cluster, 1, 6), 1);
+    assert_eq!(times_sent(&cluster, 1, 6), 0);
 }
 
 /// Starts HSM 0 from an older copy of its store, so that it assigns handle 6 again. HSM 1 has key 6, and is stopped.
@@ -102,12 +116,12 @@ fn cluster_with_room_for_two_keys() -> Cluster {
 
     for name in ["hsm0", "hsm1"] {
         let HsmDirectory { mut store, hsm, .. } = HsmDirectory::open(&cluster.path(name)).unwrap();
-        let original = hsm.offer(&[KeyHandle(6)]).remove(0);
+        let original = hsm.token_keys().next().unwrap().1;
         // Neither HSM assigns the handles of node 2.
         let handles = (2 * HANDLES_PER_NODE..).map(KeyHandle).take(MAX_KEYS - 3);
-        let copies = handles.map(|handle| OfferedKey { handle, ..original.clone() });
-        let mut events = hsm.replicate_keys(copies.collect(), 0).events;
-        events.retain(|event| matches!(event, Event::KeyReplicated { .. }));
+        let events: Vec<_> = handles
+            .map(|handle| Event::KeyCreated { handle, key: original.clone(), session: None })
+            .collect();
         store.commit(&[&events]).unwrap();
     }
     cluster.set_replication_interval(Some(1));

@@ -8,7 +8,7 @@ use testutils::process::{Exited, console, run, wait_until};
 
 const ALICE: &str = "loginHSM CU alice crypto123";
 const NOTE: &str = "of the same cluster";
-const IGNORE: &str = "Answer Ignore for the servers that lack a share\n";
+const UNSHARE: &str = "To end each share";
 
 /// Returns a family with the CU carol, in which only servers 0 and 1 share key 6 with bob.
 fn family() -> Family {
@@ -183,8 +183,7 @@ fn the_advice_after_a_refused_unshare_keeps_a_share_that_has_not_replicated() {
 
     let log = refused(&family, "shareKey 6 bob,dave,4 0");
     assert!(log.contains("Key 6 is not shared with user dave on any server\n"), "{log}");
-    assert!(!log.contains(IGNORE), "{log}");
-    as_alice(&family, &steps(&log, "so enter"));
+    as_alice(&family, &steps(&log, UNSHARE));
     replicate(&mut family);
 
     assert_eq!(servers_sharing_with(&family, "carol"), [2, 3], "{log}");
@@ -192,35 +191,28 @@ fn the_advice_after_a_refused_unshare_keeps_a_share_that_has_not_replicated() {
 }
 
 #[test]
-fn the_advice_after_a_refused_unshare_names_ignore_if_some_servers_lack_a_share() {
-    for (options, answers) in [(&["--on-refusal", "ignore"][..], ""), (&[], "I\nI\n")] {
-        let mut family = family();
-        family.play("createUser CU dave crypto123").with_code(0);
-        family.play_on(1, "CU alice crypto123", "shareKey 6 dave 1").with_code(0);
-        as_alice(&family, "server 2\nshareKey 6 carol 1");
+fn the_advice_after_a_refused_unshare_ends_shares_that_only_some_servers_have() {
+    let mut family = family();
+    family.play("createUser CU dave crypto123").with_code(0);
+    family.play_on(1, "CU alice crypto123", "shareKey 6 dave 1").with_code(0);
+    as_alice(&family, "server 2\nshareKey 6 carol 1");
 
-        let log = refused(&family, "shareKey 6 bob,6 0");
-        assert!(log.contains("Key 6 is shared with user bob on servers 0,1\n"), "{log}");
-        assert!(log.contains("Key 6 is shared with user dave on servers 2,3\n"), "{log}");
-        assert!(log.contains(IGNORE), "{log}");
-        let lines: String =
-            steps(&log, "so enter").lines().map(|line| [line, "\n", answers].concat()).collect();
-        let configs = family.clusters.iter().map(Cluster::config);
-        run(console(options).arg("--yes").args(configs), &format!("{ALICE}\n{lines}")).with_code(4);
-        replicate(&mut family);
+    let log = refused(&family, "shareKey 6 bob,6 0");
+    assert!(log.contains("Key 6 is shared with user bob on servers 0,1\n"), "{log}");
+    assert!(log.contains("Key 6 is shared with user dave on servers 2,3\n"), "{log}");
+    as_alice(&family, &steps(&log, UNSHARE));
+    replicate(&mut family);
 
-        assert_eq!(servers_sharing_with(&family, "carol"), [2, 3], "{log}");
-        assert!(["bob", "dave"].iter().all(|user| servers_sharing_with(&family, user).is_empty()));
-    }
+    assert_eq!(servers_sharing_with(&family, "carol"), [2, 3], "{log}");
+    assert!(["bob", "dave"].iter().all(|user| servers_sharing_with(&family, user).is_empty()));
 }
 
 #[test]
 fn the_advice_in_server_mode_is_for_that_server_alone() {
     let family = family();
     let log = refused(&family, "server 1\nshareKey 6 bob,carol 0");
-    assert!(!log.contains(IGNORE), "{log}");
 
-    as_alice(&family, &format!("server 1\n{}", steps(&log, "so enter")));
+    as_alice(&family, &format!("server 1\n{}", steps(&log, UNSHARE)));
 
     assert_eq!(servers_sharing_with(&family, "bob"), [0]);
 }
@@ -239,7 +231,7 @@ fn an_unshare_of_the_wrong_user_names_those_who_have_the_key() {
 
     let log = refused(&family, "server 2\nshareKey 6 bob 0");
     assert!(log.contains("On server 2, the key is shared with nobody\n"), "{log}");
-    assert_eq!(steps(&refused(&family, "shareKey 6 44,bob 0"), "so enter"), "shareKey 6 bob 0");
+    assert_eq!(steps(&refused(&family, "shareKey 6 44,bob 0"), UNSHARE), "shareKey 6 bob 0 -ifShared");
 }
 
 #[test]

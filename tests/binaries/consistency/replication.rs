@@ -134,7 +134,6 @@ fn a_key_waits_for_its_owner_and_the_metrics_report_it() {
 
 #[test]
 fn after_alternate_outages_deletion_and_revocation_win() {
-    // The last case has more changes than a key's history holds.
     for (relabels, is_deleted) in [(1, false), (1, true), (300, true)] {
         let (cluster, first, second) = start_two_hsms();
         run_as_co(&cluster, "createUser CU bob crypto12\ny");
@@ -146,7 +145,7 @@ fn after_alternate_outages_deletion_and_revocation_win() {
             (0..relabels).map(|count| format!("setAttribute 6 3 first{count}\ny\n")).collect();
         cluster.play(&format!("loginHSM CU alice crypto12\n{changes}shareKey 6 4 0\ny\n")).with_code(0);
         if is_deleted {
-            singlecmd(&cluster, "deleteKey -k 6").with_code(0);
+            singlecmd(&cluster, "deleteKey -k 6").with_code(1);
         }
         drop(first);
         let _second = cluster.run_hsm(1);
@@ -173,10 +172,9 @@ fn different_keys_with_one_handle_are_not_merged_and_not_deleted_together() {
     let first = cluster.run_hsm(0);
     cluster.write_servers(&both[..1]);
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l doomed").with_code(0);
-    singlecmd(&cluster, "deleteKey -k 6").with_code(0);
     let second = cluster.run_hsm(1);
     for hsm in [&first, &second] {
-        hsm.wait_for_log("changed on both HSMs: it stays as it is");
+        hsm.wait_for_log("different keys under this handle, and both stay");
     }
     cluster.write_servers(&both);
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
@@ -185,8 +183,13 @@ fn different_keys_with_one_handle_are_not_merged_and_not_deleted_together() {
     let compared = run(&mut console(&[&[utf8(&config)], &compare[..]].concat()), "").with_code(4).stdout;
     let compared: Value = serde_json::from_str(compared.lines().last().unwrap()).unwrap();
     assert_eq!(compared["differences"][0]["unordered"], true, "{compared}");
-    run_as_co(&cluster, "server 1\nsyncHSM all\ny\nexit\ncompareHSM").with_code(0);
-    assert_eq!(keys_of(&key_listings(&cluster)), ["6(o)"; 2]);
+
+    cluster.write_servers(&both[..1]);
+    singlecmd(&cluster, "deleteKey -k 6").with_code(1);
+    cluster.write_servers(&both);
+    wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
+    let kept = cluster.play("loginHSM CU alice crypto12\ngetAttribute 6 3\n").with_code(0).stdout;
+    assert_eq!(kept.matches("kept").count(), 2, "{kept}");
 }
 
 #[test]

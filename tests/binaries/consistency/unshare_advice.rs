@@ -11,8 +11,7 @@ use testutils::random::{SeededRandom, seed};
 
 const ALICE: &str = "loginHSM CU alice crypto123";
 const USERS: [&str; 4] = ["bob", "AppUser", "dave", "77(CU)"];
-const STEPS: &str = "A server refuses to end a share that it lacks, so enter: ";
-const IN_A_SCRIPT: &str = "To script this, put these commands in a file by themselves, and pass ";
+const STEPS: &str = "To end each share wherever it exists: ";
 
 /// For each user who has a share of key 6, as in [`USERS`], the servers that have the share.
 type Shares = BTreeMap<&'static str, BTreeSet<usize>>;
@@ -48,19 +47,14 @@ fn following_the_advice_in_a_file_ends_random_shares_that_it_has_described_truly
         }
         assert_eq!(hint.contains("shared with nobody"), before.is_empty(), "{context}");
 
-        let commands: Vec<&str> =
-            after(&hint, STEPS).iter().flat_map(|steps| steps.split(", then ")).collect();
-        let sets_of_servers = BTreeSet::from_iter(to_end.values());
-        assert_eq!(commands.len(), sets_of_servers.len(), "{context}");
-        let needs_ignore = sets_of_servers.iter().any(|servers| servers.len() < 4);
-        assert_eq!(hint.contains(IN_A_SCRIPT), needs_ignore, "{context}");
+        let command = after(&hint, STEPS);
+        assert_eq!(command.is_none(), to_end.is_empty(), "{context}");
 
+        // The command needs neither an option nor an answer.
         let script = family.clusters[0].path("advice.txt");
-        fs::write(&script, format!("{ALICE}\n{}\n", commands.join("\n"))).unwrap();
-        let options = after(&hint, IN_A_SCRIPT).unwrap_or_default().split_whitespace();
+        fs::write(&script, format!("{ALICE}\n{}\n", command.unwrap_or_default())).unwrap();
         let configs = family.clusters.iter().map(Cluster::config);
-        run(console(&["--yes", "-f"]).arg(script).args(options).args(configs), "")
-            .with_code(if needs_ignore { 4 } else { 0 });
+        run(console(&["-f"]).arg(script).args(configs), "").with_code(0);
         assert_eq!(shares(&family), to_keep, "{context}");
     }
 }
@@ -71,10 +65,23 @@ fn one_approval_serves_all_users_whose_shares_are_on_the_same_servers() {
     let hint = with_quorum_key(&format!("{approved}shareKey 6 bob,carol,dave 0")).with_code(1).stderr;
     assert!(!hint.contains("in server mode"), "{hint}");
 
-    let steps = after(&hint, STEPS).unwrap().replace(", then ", "\n");
+    let steps = after(&hint, STEPS).unwrap();
     let output = with_quorum_key(&format!("{approved}{steps}\nlistKeys")).with_code(0).stdout;
 
     assert_eq!(rows_of_key(&output), ["6 AES alice erin - k"]);
+}
+
+#[test]
+fn if_shared_can_be_repeated_but_hides_no_mistake() {
+    let family = Family::start();
+    let unshare =
+        |arguments: &str| family.play_with(&[], &format!("{ALICE}\nshareKey {arguments} -ifShared\n"));
+
+    assert_eq!(unshare("6 bob 0").with_code(0).stdout.matches("shareKey success").count(), 4);
+    assert!(unshare("6 bob 0").with_code(0).stdout.contains("Key 6 is not shared with these users"));
+    for mistake in ["60 bob 0", "6 bobb 0", "6 bob 1", "7 bob 0"] {
+        assert_ne!(unshare(mistake).code, Some(0), "{mistake}");
+    }
 }
 
 #[test]

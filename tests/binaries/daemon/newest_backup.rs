@@ -1,5 +1,6 @@
 //! A cluster's backup is that of the member with the newest keys, and its user learns of a new encryption key.
 
+use hsm::Hsm;
 use hsmd::provisioning::backup::Backup;
 use testutils::cluster::Cluster;
 use testutils::process::wait_until;
@@ -66,7 +67,8 @@ fn with_old_copy_of(node: u32) -> Cluster {
     )
     .with_code(0);
     let kept = cluster.path(&format!("hsm{}", 1 - node));
-    wait_until(|| Backup::of(&kept).unwrap().hsm.deletions().next().is_none());
+    let is_settled = |hsm: Hsm| hsm.compared_keys().count() == hsm.token_keys().count();
+    wait_until(|| is_settled(Backup::of(&kept).unwrap().hsm));
 
     (0..2).for_each(|node| cluster.stop(node));
     cluster.set_replication_interval(None);

@@ -197,9 +197,11 @@ fn old_copy(testbed: &Testbed) {
             .err()
             .is_none_or(|error| error.is_gone())
     });
-    // Each HSM drops the deletion's version once all HSMs have seen it. The restart then empties their memory, too.
+    // Each HSM settles the tombstone once all HSMs have seen it. The restart then empties their memory, too.
     for node in &testbed.nodes {
-        wait_until(|| Backup::of(&node.directory()).unwrap().hsm.version(deleted.key.handle).is_none());
+        wait_until(|| {
+            Backup::of(&node.directory()).unwrap().hsm.compared_keys().all(|key| key != deleted.key.id())
+        });
     }
     testbed.nodes.iter().for_each(|node| node.end("-KILL"));
     assert!(run(clean_command("cp").args([&copy, &store])));

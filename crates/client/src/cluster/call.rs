@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::future::Future;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -91,7 +91,8 @@ impl Cluster {
         request: &PreparedRequest<O>,
         reservation: Option<Reservation>,
     ) -> CallFuture {
-        let terms = Terms { keys: request.keys.clone(), reservation };
+        let context = request.context.as_ref().filter(|_| K::IS_COMMIT).and_then(OnceLock::get).cloned();
+        let terms = Terms { keys: request.keys.clone(), reservation, context };
         let call = K::encoded(request, number);
         let login = request.login.clone();
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;

@@ -200,7 +200,7 @@ impl Cluster {
     /// Returns whether the dry run of a change of a key has found different keys on these servers. Two HSMs can give
     /// one handle to different keys, for example if both were restored from the same backup.
     fn would_change_several_keys(&self, servers: &[usize]) -> bool {
-        let mut keys = servers.iter().filter_map(|number| self.servers.get(*number)?.key_to_change);
+        let mut keys = servers.iter().filter_map(|number| self.servers.get(*number)?.context.key);
         keys.next().is_some_and(|first| keys.any(|key| key != first))
     }
 
@@ -266,6 +266,7 @@ impl Cluster {
 
         let PreparedChange { servers, missing, .. } = prepared;
         let mut outcome = ChangeOutcome { missing, ..ChangeOutcome::default() };
+        self.collect_context(&servers, request).await;
 
         // The commit waits for each server until the call's own timeout. Giving up earlier would not stop the commit,
         // and would only leave its outcome unknown.

@@ -1,10 +1,11 @@
 //! Discovers the *members* of a cluster, that is, all its HSMs, by asking one HSM whose address is known.
 
+use std::path::Path;
 use std::time::Duration;
 
 use super::{Cluster, Dial, Limitation, Server};
 use crate::interrupt::Interrupt;
-use files::config::{ClientConfig, ServerConfig};
+use files::config::{ClientConfig, Config, ServerConfig};
 use protocol::device::{ListMembers, Member};
 use wire::Limits;
 use wire::anchor::AnchorError;
@@ -93,6 +94,16 @@ pub async fn authenticated_members(
         return Err(DiscoveryError::NotProved { server: address(server), reason });
     }
     list_and_close(&mut cluster, server).await
+}
+
+impl Cluster {
+    /// Returns a configuration that has only the addresses of the servers, to compare with a list of members. Unlike a
+    /// configuration file, it has no disabled entries.
+    #[must_use]
+    pub fn addresses(&self) -> Config {
+        let dials = self.servers().iter().map(Server::dial);
+        Config::of(dials.map(|dial| ServerConfig::new(&dial.hostname, dial.port, Path::new(""))))
+    }
 }
 
 /// Requests the list of members from one server. The error is a message for the user.

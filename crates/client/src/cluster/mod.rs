@@ -46,6 +46,7 @@
 mod call;
 mod change;
 mod close;
+mod context;
 mod history;
 mod home;
 mod identity;

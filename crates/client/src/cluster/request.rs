@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
+use std::sync::OnceLock;
 
 use aws_lc_rs::rand;
 use bytes::Bytes;
 
 use super::login::LoginEffect;
+use protocol::dots::ChangeContext;
 use protocol::masked::MAX_BATCH_BYTES;
 use protocol::message::{Call, OperationId, Resource, Round};
 use protocol::search::KeyRef;
@@ -36,6 +38,11 @@ pub struct PreparedRequest<O> {
     pub(super) resource: Option<Resource>,
     /// See [`Request::needs_every_member`].
     pub(crate) needs_every_member: bool,
+    /// The context of the change, if [it has one](Request::has_context). The first commit sets it, so that every
+    /// server and every retry gets the same.
+    pub(super) context: Option<OnceLock<ChangeContext>>,
+    /// Whether the request deletes a key.
+    pub(super) deletes_key: bool,
     /// The requests that particular servers get instead of this one, by server number: see
     /// [`with_variant`](Self::with_variant).
     variants: BTreeMap<usize, Self>,
@@ -129,6 +136,8 @@ impl<O: Operation> PreparedRequest<O> {
             keys: Vec::new(),
             resource: Resource::of(request),
             needs_every_member: request.needs_every_member(),
+            context: request.has_context().then(OnceLock::new),
+            deletes_key: matches!(request, Request::DeleteKey(_)),
             variants: BTreeMap::new(),
             renewable: None,
             operation: PhantomData,

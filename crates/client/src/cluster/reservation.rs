@@ -89,8 +89,12 @@ impl Cluster {
         results
     }
 
-    pub(super) async fn release<O: Operation>(&mut self, scope: &[usize], request: &PreparedRequest<O>) {
-        self.dry_run_with(scope, request, Reservation::Release).await;
+    pub(super) async fn release<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        request: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<()>> {
+        self.dry_run_with(scope, request, Reservation::Release).await
     }
 
     /// Commits a reserved change.

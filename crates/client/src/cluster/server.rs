@@ -14,8 +14,8 @@ use super::history::History;
 use super::login::{LoggedInUser, LoginEffect};
 use files::config::{Home, ServerConfig};
 use protocol::ClusterType;
+use protocol::dots::ChangeContext;
 use protocol::message::Notice;
-use protocol::search::KeyRef;
 use wire::Limits;
 use wire::anchor::{Anchor, AnchorError};
 use wire::certificate::TrustError;
@@ -86,8 +86,8 @@ pub struct Server {
     login: Option<LoggedInUser>,
     pub(super) has_certificate_error: bool,
     pub(super) history: History,
-    /// The key of the latest change that has passed its dry run on this server, among the changes of keys.
-    pub(super) key_to_change: Option<KeyRef>,
+    /// What this server has seen in the latest dry run that has given a context.
+    pub(super) context: ChangeContext,
     /// The task of a call that its caller has stopped waiting for. The task still holds the link. When it ends, it
     /// returns the link, and the call's effect on the login.
     pub(super) overdue: Option<JoinHandle<(Option<Link>, LoginEffect)>>,
@@ -233,7 +233,7 @@ impl Server {
             login: None,
             has_certificate_error: false,
             history: History::default(),
-            key_to_change: None,
+            context: ChangeContext::default(),
         }
     }
 
@@ -388,7 +388,9 @@ impl Server {
         // A call that was not allowed on this connection has not taken the link, so the server keeps the link that it
         // has.
         self.link = link.or(self.link.take());
-        self.key_to_change = self.notice().and_then(|notice| notice.key).or(self.key_to_change);
+        if let Some(context) = self.notice().and_then(|notice| notice.context.clone()) {
+            self.context = context;
+        }
         if let Some(effect) = login {
             effect.apply(&mut self.login);
         }

@@ -97,8 +97,9 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
     unlisted
 }
 
-/// Returns the members that have missed a change of users or settings because the configuration lacks them. Call this
-/// right after the commit, with the servers that have made the change. Their responses have listed the members.
+/// Returns the members that have missed a change of users or settings, or the deletion of a key, because the
+/// configuration lacks them. Call this right after the commit, with the servers that have made the change. Their
+/// responses have listed the members.
 pub async fn missed_by_commit(
     cluster: &mut Cluster,
     config: &Config,

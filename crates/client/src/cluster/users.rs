@@ -27,7 +27,7 @@ pub async fn authenticated_users(dials: &[Dial], limit: Duration) -> Vec<Option<
 pub async fn authenticated_users_uncounted(dials: &[Dial], limit: Duration) -> Vec<Option<Vec<UserRow>>> {
     // HSMs do not count a request with `Reservation::Retake`. That has no other effect here, because a read has nothing
     // to reserve.
-    let uncounted = Terms { keys: Vec::new(), reservation: Some(Reservation::Retake) };
+    let uncounted = Terms { reservation: Some(Reservation::Retake), ..Terms::default() };
     list_users_of_each(dials, &uncounted, limit).await
 }
 

@@ -14,7 +14,7 @@ use crate::Error;
 use crate::cluster::{PreparedRequest, ServerError};
 use crate::dispatch::ServerResults;
 use protocol::key::{KeyDescription, Lifetime, ShareKey, Sharing};
-use protocol::user::ListUsers;
+use protocol::user::{ListUsers, UserId};
 use protocol::{Operation, Refusal};
 
 /// The members that have a key, and those that do not.
@@ -34,13 +34,39 @@ impl Connection {
     /// Unless every member has the change. If no member needed it, because the key to unshare is not shared with this
     /// user, the error is the refusal `InvalidInput`.
     pub async fn share(&mut self, key: &Key, user: &str, sharing: Sharing) -> Result<(), Error> {
-        let Location { mut holders, mut lacking } = self.location(key).await?;
+        let Location { holders, mut lacking } = self.location(key).await?;
         let mut results = ServerResults::new();
-        let mut was_needed = false;
-        while !holders.is_empty() {
-            was_needed |= self.share_on(&holders, key, (user, sharing), &mut results).await?;
-            let arrived = self.fence_key(key, &mut lacking, &mut results).await?;
-            holders = arrived.into_iter().map(|number| (number, None)).collect();
+        let numbers: Vec<_> = holders.keys().copied().collect();
+        let ids = self.user_ids(&numbers, user, &mut results).await?;
+        // The same user may have another ID on another HSM. Still, all members get one request, which has one context.
+        let share = |id| ShareKey { handle: key.handle, users: vec![id], sharing };
+        let with_ids = |request: PreparedRequest<ShareKey>, ids: &BTreeMap<usize, UserId>| {
+            ids.iter().try_fold(request, |request, (number, id)| request.with_variant(*number, share(*id)))
+        };
+        let mut request = with_ids(request_for(&[key], share(UserId(0)))?, &ids)?;
+
+        // An HSM refuses to end a share that it lacks, so such a member is only fenced.
+        let lacks_share = |number: &usize| {
+            let description = holders.get(number).and_then(Option::as_ref).zip(ids.get(number));
+            sharing == Sharing::Unshare && description.is_some_and(|(key, id)| !key.shared_with.contains(id))
+        };
+        let (unshared, scope): (Vec<usize>, Vec<usize>) = ids.keys().partition(|number| lacks_share(number));
+        let mut changed = ServerResults::new();
+        if !scope.is_empty() {
+            changed = self.change_on(&scope, &request, Coverage::Reachable).await?;
+        }
+        changed.extend(self.fence_change(&unshared, &request).await);
+        let mut was_needed = !changed.is_empty();
+        // A member without a result was fenced and needed no change, which counts as a success.
+        let fenced = unshared.into_iter().filter(|number| changed.iter().all(|(other, _)| other != number));
+        results.extend(fenced.map(|number| (number, Ok(()))));
+        results.extend(changed);
+
+        while let arrived @ [_, ..] = self.fence_key(key, &mut lacking, &mut results).await?.as_slice() {
+            let ids = self.user_ids(arrived, user, &mut results).await?;
+            request = with_ids(request, &ids)?;
+            was_needed = true;
+            results.extend(self.change_remaining(&Vec::from_iter(ids.into_keys()), &request).await);
         }
         self.outcome(&results)?;
         if was_needed { Ok(()) } else { Err(Error::Refused(Refusal::InvalidInput)) }
@@ -75,55 +101,21 @@ impl Connection {
         }
     }
 
-    /// Shares or unshares a key on these members, adds their results to `results`, and returns whether any of them
-    /// needed the change.
-    async fn share_on(
+    /// Returns the ID of a crypto user on each of these members. The errors of the others are added to `results`.
+    async fn user_ids(
         &mut self,
-        holders: &BTreeMap<usize, Option<KeyDescription>>,
-        key: &Key,
-        (user, sharing): (&str, Sharing),
+        members: &[usize],
+        user: &str,
         results: &mut ServerResults<()>,
-    ) -> Result<bool, Error> {
-        // Once some member may have made the change, a refusal can no longer fail the change as a whole.
-        let mut has_begun = !results.is_empty();
-        // The same user may have another id on another HSM, so the members are grouped by `(has_change_already, id)`,
-        // with one request for each group. Members that have the change already are only fenced. A fence must follow
-        // the change, and their groups do sort last.
-        let mut groups = BTreeMap::<_, Vec<_>>::new();
-        let scope: Vec<_> = holders.keys().copied().collect();
-
-        for (number, users) in self.send_round(&scope, &PreparedRequest::new(ListUsers)?).await {
+    ) -> Result<BTreeMap<usize, UserId>, Error> {
+        let mut ids = BTreeMap::new();
+        for (number, users) in self.send_round(members, &PreparedRequest::new(ListUsers)?).await {
             match users {
-                Ok(users) => {
-                    let id = user_id(&users, user)?;
-                    let description = holders.get(&number).and_then(Option::as_ref);
-                    let has_change_already = sharing == Sharing::Unshare
-                        && description.is_some_and(|description| !description.shared_with.contains(&id));
-                    groups.entry((has_change_already, id)).or_default().push(number);
-                }
+                Ok(users) => drop(ids.insert(number, user_id(&users, user)?)),
                 Err(error) => results.push((number, Err(error))),
             }
         }
-
-        let mut was_needed = false;
-        for ((has_change_already, id), scope) in groups {
-            let share = request_for(&[key], ShareKey { handle: key.handle, users: vec![id], sharing })?;
-            let group_results = match (has_change_already, has_begun) {
-                (true, _) => self.fence_change(&scope, &share).await,
-                (false, true) => self.change_remaining(&scope, &share).await,
-                (false, false) => self.change_on(&scope, &share, Coverage::Reachable).await?,
-            };
-
-            was_needed |= !group_results.is_empty();
-            has_begun |= was_needed;
-            // A member without a result was fenced and needed no change, which counts as a success.
-            let fenced =
-                scope.iter().filter(|number| group_results.iter().all(|(other, _)| other != *number));
-            results.extend(fenced.map(|number| (*number, Ok(()))));
-            results.extend(group_results);
-        }
-
-        Ok(was_needed)
+        Ok(ids)
     }
 
     /// Finds out which members have a key. For a token key, a member counts as a holder unless it reports that it lacks

@@ -4,8 +4,6 @@
 //! A restriction on keys examines the keys that a request would create instead of the request itself, so that it covers
 //! every way of creating a key.
 
-use std::collections::BTreeSet;
-
 use crate::{Event, Hsm};
 use protocol::Request;
 use protocol::amendment::Amendment;
@@ -85,9 +83,7 @@ impl Facts<'_> {
     /// Returns the attributes of the keys that the events add, under handles that the HSM does not have yet.
     fn new_keys(&self) -> impl Iterator<Item = &Attributes> {
         self.events.iter().filter_map(|event| match event {
-            Event::KeyCreated { handle, key, .. } | Event::KeyReplicated { handle, key: Some(key), .. } => {
-                self.key(*handle).is_none().then_some(&key.attributes)
-            }
+            Event::KeyCreated { handle, key, .. } => self.key(*handle).is_none().then_some(&key.attributes),
             _ => None,
         })
     }
@@ -167,14 +163,14 @@ impl Facts<'_> {
     /// Returns whether a key would be shared with more than `quota` users. Copies are exempt: hsm1.medium has no such
     /// quota, and a key from there must still reach every member of the cluster.
     fn exceeds_shared_users(&self, quota: usize) -> bool {
-        self.events.iter().any(|event| match event {
-            Event::KeyCreated { key, .. } => !self.is_copy() && key.shared_with.len() > quota,
-            Event::KeyShared { handle, users, sharing: Sharing::Share } => {
-                let before = self.hsm.keys.get(*handle).into_iter().flat_map(|key| &key.shared_with);
-                before.chain(users).collect::<BTreeSet<_>>().len() > quota
+        let has_too_many =
+            |event: &Event| matches!(event, Event::KeyCreated { key, .. } if key.shared_with.len() > quota);
+        match self.request {
+            Request::ShareKey(share) => {
+                share.sharing == Sharing::Share && self.hsm.exceeds_shares(share, quota)
             }
-            _ => false,
-        })
+            _ => !self.is_copy() && self.events.iter().any(has_too_many),
+        }
     }
 
     fn exceeds_users(&self, quota: usize) -> bool {

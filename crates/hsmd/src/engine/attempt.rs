@@ -7,16 +7,14 @@ use std::sync::Arc;
 
 use hsm::{SessionId, WorkOutput};
 use protocol::Request;
-use protocol::message::Round;
-use protocol::search::KeyRef;
+use protocol::message::{Round, Terms};
 
 /// A request with everything that its decision depends on, except for the time.
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Attempt {
     pub request: Arc<Request>,
     pub round: Round,
-    /// The keys that the client expects the request's handles to refer to.
-    pub keys: Vec<KeyRef>,
+    pub terms: Terms,
     pub caller: SessionId,
     /// The result of the work that an earlier attempt at the same request needed.
     pub worked: Option<WorkOutput>,

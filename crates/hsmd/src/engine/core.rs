@@ -83,7 +83,7 @@ impl Core {
         hsm.apply_all(&events);
         published.publish(&hsm, &members);
 
-        // An earlier release may have left many deletions of users. A snapshot spares the next start their replay.
+        // A snapshot may spare the next start the replay of many deletions of users, or of an earlier release's data.
         // On a nearly full disk, it could fail, and the HSM would then refuse even its first login.
         let compacted = if store.has_ample_space() { store.compact(&hsm) } else { Ok(()) };
 
@@ -208,8 +208,6 @@ impl Core {
         if self.recovery.is_none() {
             self.published.renumber(hsm, &attempt, &env, &mut decision);
         }
-        let key_timestamps = hsm.timestamps(&attempt.request, &decision, env.now);
-        decision.events.extend(key_timestamps);
         // A violation is a request that this HSM executes although a cluster at AWS would reject it.
         self.published.count_violations(hsm, &attempt, &decision);
 
@@ -222,6 +220,10 @@ impl Core {
         // A decision that only issues or uses up a second-factor challenge is applied at once, without a commit.
         batch.apply_challenges(&mut self.hsm, &mut events);
 
+        if self.recovery.is_some() {
+            // No use of a key fails for want of this write. The key's next encryption tries it again.
+            events.retain(|event| !matches!(event, Event::KeyHasEncrypted(_)));
+        }
         // If the store has failed, the dry run of a change must wait for the store too. If this HSM passed the dry run,
         // the client would commit the change on the other HSMs, and this HSM could not follow.
         let passes_dry_run = attempt.round == Round::Rehearse

@@ -4,10 +4,12 @@
 //! saves a context switch. If the core is busy, the job is queued for the HSM's task. The task serves the jobs that
 //! have arrived meanwhile together, so that they share a commit.
 
+use std::io;
 use std::net::IpAddr;
 use std::slice;
 use std::sync::Arc;
 
+use aws_lc_rs::rand::{self, SystemRandom};
 use tokio::sync::{Mutex, Notify, mpsc, oneshot};
 use tokio::task::{self, JoinHandle};
 
@@ -20,11 +22,10 @@ use super::reservations::{Extracted, Reservations};
 use super::status::Status;
 use super::task::run;
 use crate::storage::store::{Store, StoreError};
-use hsm::{Certificates, Event, Hsm, SessionId, Verdict};
+use hsm::{Certificates, Event, Hsm, SessionId, Stamper, Verdict};
 use protocol::device::Member;
-use protocol::key::KeyHandle;
+use protocol::dots::ChangeContext;
 use protocol::mutual_tls::MutualTls;
-use protocol::search::KeyRef;
 use protocol::{Refusal, Request};
 
 /// A handle to an HSM; clones refer to the same one. The HSM stops when all are dropped. It needs a multi-threaded
@@ -76,7 +77,11 @@ impl Engine {
     ) -> Result<(Self, JoinHandle<()>), StoreError> {
         let (sender, jobs) = mpsc::channel(QUEUE_CAPACITY);
         let members = members.into();
-        let published = Arc::new(PublishedState::new(&hsm, &members, max_connections, certificates, clock));
+        let actor = rand::generate(&SystemRandom::new())
+            .map_err(|_| io::Error::other("no random numbers are available"))?;
+        let stamper = Stamper::new(u64::from_le_bytes(actor.expose()));
+        let published =
+            Arc::new(PublishedState::new(&hsm, &members, max_connections, certificates, clock, stamper));
         let core = Core::start(store, hsm, members, Arc::clone(&published), sender.downgrade())?;
         let core = Arc::new(Mutex::new(core));
         let work_due = Arc::new(Notify::new());
@@ -190,9 +195,9 @@ impl Engine {
         self.published.members()
     }
 
-    /// Returns a handle with the identity of the key that it refers to, if there is one.
-    pub(crate) fn key_ref(&self, handle: KeyHandle) -> Option<KeyRef> {
-        self.published.key_ref(handle)
+    /// Returns what this HSM contributes to the context of a change.
+    pub(crate) fn change_context(&self, request: &Request) -> ChangeContext {
+        self.published.change_context(request)
     }
 
     /// Replaces the list of the cluster's members.
@@ -330,6 +335,6 @@ mod tests {
     /// Returns an attempt whose password has been found right.
     fn attempt(request: Arc<Request>, round: Round, caller: SessionId) -> Attempt {
         let worked = Some(WorkOutput::Checked { hash: PasswordHash(String::new()), right: true });
-        Attempt { request, round, keys: Vec::new(), caller, worked }
+        Attempt { request, round, terms: Default::default(), caller, worked }
     }
 }

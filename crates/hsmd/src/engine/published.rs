@@ -13,14 +13,13 @@ use super::attempt::Attempt;
 use super::clock::Clock;
 use super::reservations::Subject;
 use super::{Numbering, Violations};
-use hsm::{Certificates, Decision, Env, Hsm, Verdict};
+use hsm::{Certificates, Decision, Env, Hsm, Stamper, Verdict};
 use protocol::ClusterType;
 use protocol::device::Member;
-use protocol::key::KeyHandle;
+use protocol::dots::ChangeContext;
 use protocol::message::Round;
 use protocol::mutual_tls::MutualTls;
 use protocol::quorum::Service;
-use protocol::search::KeyRef;
 use protocol::user::UserId;
 use protocol::{Effect, Request};
 
@@ -30,6 +29,7 @@ pub(super) struct PublishedState {
     pub(super) max_connections: u32,
     pub(super) certificates: Certificates,
     pub(super) clock: Clock,
+    stamper: Stamper,
     /// The counts of requests that a cluster at AWS would reject. Set only if someone uses the counts, because counting
     /// can take a pass over all keys.
     pub(super) violations: OnceLock<Arc<Violations>>,
@@ -55,6 +55,7 @@ impl PublishedState {
         max_connections: u32,
         certificates: Certificates,
         clock: Clock,
+        stamper: Stamper,
     ) -> Self {
         let state = ArcSwap::from_pointee(Snapshot { hsm: hsm.clone(), members: Arc::clone(members) });
         Self {
@@ -62,6 +63,7 @@ impl PublishedState {
             max_connections,
             certificates,
             clock,
+            stamper,
             violations: OnceLock::new(),
             numbering: OnceLock::new(),
             is_store_failed: AtomicBool::new(false),
@@ -97,8 +99,8 @@ impl PublishedState {
         Some((user.user_type, user.name.folded()))
     }
 
-    pub(super) fn key_ref(&self, handle: KeyHandle) -> Option<KeyRef> {
-        self.state.load().hsm.key_ref(handle).ok()
+    pub(super) fn change_context(&self, request: &Request) -> ChangeContext {
+        self.state.load().hsm.change_context(request, &self.stamper, self.clock.now())
     }
 
     pub(super) fn mutual_tls(&self) -> MutualTls {
@@ -153,7 +155,8 @@ impl PublishedState {
             max_connections: self.max_connections,
             certificates: &self.certificates,
             worked: attempt.worked.as_ref(),
-            keys: &attempt.keys,
+            terms: &attempt.terms,
+            stamper: &self.stamper,
         }
     }
 }
@@ -165,7 +168,7 @@ impl PublishedState {
 fn may_read(request: &Request, round: Round) -> bool {
     let reads = match request.effect() {
         Effect::None => true,
-        // Using a key has a side effect only if it consumes a quorum token, and most uses do not.
+        // Using a key has a side effect only if it consumes a quorum token, or is the key's first encryption.
         Effect::Session => request.service() == Some(Service::UseKey),
         Effect::Change => false,
     };
@@ -182,7 +185,7 @@ impl PublishedState {
             cluster_by_hardware: none(),
             owner: None,
         };
-        Self::new(hsm, &Vec::new().into(), 1, certificates, Clock::default())
+        Self::new(hsm, &Vec::new().into(), 1, certificates, Clock::default(), Stamper::new(1))
     }
 }
 
@@ -203,7 +206,7 @@ mod tests {
         let decide = |request: Request, round| {
             let request = Arc::new(request);
             let caller = SessionId(1);
-            published.decide(&Attempt { request, round, caller, worked: None, keys: Vec::new() })
+            published.decide(&Attempt { request, round, caller, worked: None, terms: Default::default() })
         };
         let commit = Round::Perform(OperationId(1));
         assert!(matches!(decide(ListUsers.into_request(), commit), Some(Verdict::Reply(_))));

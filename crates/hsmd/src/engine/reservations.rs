@@ -5,11 +5,10 @@
 //! it, so conflicting changes have the same order on all HSMs. Reservations are not stored, because a restart also ends
 //! the connections on which their commits could arrive.
 //!
-//! Reservations also keep replication away from a change in progress. If replication cannot tell which of two versions
-//! of a key is newer, it merges them, and keeps only what both versions allow. Merging a copy from before a `share`
-//! with a copy from after it would thus revoke the share. Therefore an HSM offers no key that is
-//! [reserved](Reservations::reserved). It also discards a received copy if its [`ChangeWatch`] has seen a client change
-//! that key since the copy was requested.
+//! Reservations also keep replication away from a change in progress. Otherwise an HSM that lacks a key could get a
+//! copy from before an unshare, and serve it for a while after that unshare has succeeded. So an HSM offers no key that
+//! is [reserved](Reservations::reserved). It also discards a received copy if its [`ChangeWatch`] has seen a client
+//! change that key since the copy was requested.
 //!
 //! Two kinds of request reserve nothing, but wait for a change in progress:
 //!

@@ -5,14 +5,15 @@
 //! the sender's root digest, a hash of all its keys. If the root digests differ, any number of requests follow, each
 //! with one response.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::view::Digest;
-use hsm::{CertificateVersion, OfferedCertificate, OfferedKey, Version};
-use protocol::key::KeyHandle;
+use super::view::{Digest, Digests, ListedKey};
+use hsm::{CertificateVersion, OfferedCertificate, OfferedKey};
+use protocol::dots::Dots;
 use protocol::message::Resource;
+use protocol::search::KeyRef;
 use protocol::stored_certificate::CertificateId;
 
 /// A caller's claim to be a member, with its signature.
@@ -47,15 +48,18 @@ pub(super) enum PeerRejectedError {
 /// A request of the caller.
 #[derive(Serialize, Deserialize)]
 pub(super) enum PeerRequest {
-    /// Requests the digest of each bucket. The keys are divided into buckets by their handles.
-    Buckets,
-    /// Requests the versions of the keys in the bucket with this number. The caller lists the deletions that it has
-    /// there.
-    Bucket(u32, Vec<Deletion>),
-    /// Requests keys.
-    Keys(Vec<KeyHandle>),
-    /// Requests the versions of all stored certificates. It goes only to a member that has listed the extra
-    /// bucket for certificates.
+    /// Requests the digests below the root.
+    Digests,
+    /// Requests the deleted users in the bucket with this number.
+    DeletedUsers(usize),
+    /// Requests the keys in the bucket with this number. The caller lists its own keys there, because the member may
+    /// have settled tombstones for them, which no bucket has.
+    Bucket(usize, Vec<KeyRef>),
+    /// Requests the records of keys.
+    Records(Vec<KeyRef>),
+    /// Requests keys with their records and values.
+    Keys(Vec<KeyRef>),
+    /// Requests the versions of all stored certificates.
     Certificates,
     /// Requests one certificate.
     Certificate(CertificateId),
@@ -64,29 +68,23 @@ pub(super) enum PeerRequest {
 /// The response to the [`PeerRequest`] of the same name.
 #[derive(Serialize, Deserialize)]
 pub(super) enum PeerResponse {
-    Buckets(Vec<Digest>),
-    Bucket(Vec<(KeyHandle, Version)>, Vec<Deletion>),
-    /// Each key is a masked object: it is encrypted under a key that only the cluster and its clones have.
-    Keys(Vec<OfferedKey<Vec<u8>>>),
+    Digests(Digests),
+    DeletedUsers(Vec<(String, Dots)>),
+    Bucket(Vec<ListedKey>),
+    /// The response to `Records` and to `Keys`. It leaves out what a client is changing, and what does not fit. Each
+    /// key is a masked object: it is encrypted under a key that only the cluster and its clones have.
+    Offers(Vec<OfferedKey<Vec<u8>>>),
     Certificates(BTreeMap<CertificateId, CertificateVersion>),
     Certificate(OfferedCertificate),
-}
-
-/// A deleted key, and the members that are known to have seen that.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the names say it")]
-pub struct Deletion {
-    pub handle: KeyHandle,
-    pub version: Version,
-    /// The node IDs of the members.
-    pub seen_by: BTreeSet<u32>,
 }
 
 impl PeerRequest {
     /// Returns whether the caller may copy this key or certificate as a result of the request.
     pub(super) fn copies(&self, resource: &Resource) -> bool {
         match (self, resource) {
-            (Self::Keys(handles), Resource::Key(handle)) => handles.contains(handle),
+            (Self::Records(keys) | Self::Keys(keys), Resource::Key(handle)) => {
+                keys.iter().any(|key| key.handle == *handle)
+            }
             (Self::Certificates, Resource::Certificate(_)) => true,
             _ => false,
         }

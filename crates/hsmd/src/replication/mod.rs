@@ -7,17 +7,11 @@
 //! * `pull` is the client side of an exchange, and `serve` is the server side.
 //! * `message` defines their protocol, which begins with a proof of `membership`.
 //! * A `view` is a hash tree of an HSM's keys. Two HSMs with equal keys have equal root digests.
-//! * [`deletions`] tracks each deletion until it is *settled*, which means that every member has seen it.
-//! * [`peers`] records what an HSM knows of the other members.
-//! * `blocked` remembers the keys that an HSM could not take, so that it does not fetch them in every exchange.
+//! * [`peers`] records what an HSM knows of the other members, such as which tombstones they have.
 //!
-//! No clock orders the versions of a key; its history does. If two HSMs have changed a key independently, the merged
-//! key allows only what both versions allow, so deletion and revocation win. Only a deliberate restoration and a
-//! deletion are ordered by their times. The crate [`hsm`] makes these decisions. This module adds the rule that no copy
-//! of a key is merged while a client changes that key; the engine's `reservations` explain why.
+//! The crate [`hsm`] decides what becomes of a key that two HSMs have changed. This module adds the rule that no copy
+//! of a key is taken while a client changes that key; the engine's `reservations` explain why.
 
-mod blocked;
-pub mod deletions;
 mod membership;
 mod message;
 pub mod peers;
@@ -36,7 +30,6 @@ use super::engine::Engine;
 use super::engine::attester::Attester;
 use super::engine::worker::Worker;
 use super::storage::directory::cluster_id;
-use deletions::SettledDeletions;
 use hsm::{Certificates, Identity};
 use membership::Membership;
 use peers::PeerTable;
@@ -80,10 +73,6 @@ struct ReplicationState {
     name: Vec<u8>,
     members: Vec<Member>,
     group: Option<Arc<PeerGroup>>,
-    /// The settled deletions that no peer group holds at present. The next peer group takes them over.
-    settled: SettledDeletions,
-    /// Whether a member has joined that has not seen the settled deletions.
-    has_new_member: bool,
 }
 
 impl Replication {
@@ -100,13 +89,7 @@ impl Replication {
         let identity = identity.clone();
         let certificates = certificates.clone();
         let name = certificates.manufacturer_root.0.clone();
-        let state = Mutex::new(ReplicationState {
-            name,
-            members: members.to_vec(),
-            group: None,
-            settled: SettledDeletions::default(),
-            has_new_member: false,
-        });
+        let state = Mutex::new(ReplicationState { name, members: members.to_vec(), group: None });
         let replication = Self { identity, certificates, attester, interval, state, changed: Notify::new() };
         // An update without a change creates the first peer group.
         replication.update(|_| ());
@@ -130,51 +113,29 @@ impl Replication {
         cluster_id(&self.lock().name)
     }
 
-    /// Replaces the members, and drops what was known of them. If a member has joined, the settled deletions replicate
-    /// again, because that member may come from a backup that still has the deleted keys.
+    /// Replaces the members, and drops what was known of them.
     pub(crate) fn set_members(&self, members: &[Member]) {
-        self.update(|state| {
-            state.has_new_member |= members.iter().any(|member| !state.members.contains(member));
-            state.members = members.to_vec();
-        });
+        self.update(|state| state.members = members.to_vec());
     }
 
-    /// Returns the interval at which an HSM without other members drops its records of deletions, which nobody else has
-    /// to see. Returns `None` if the HSM has other members, or replication is off.
+    /// Returns the interval at which an HSM without other members settles its tombstones, which nobody else has to
+    /// see. Returns `None` if the HSM has other members, or replication is off.
     fn interval_alone(&self) -> Option<Duration> {
         let is_own = |member: &Member| member.node_id == self.identity.node_id;
         self.interval.filter(|_| self.lock().members.iter().all(is_own))
     }
 
-    /// Changes the state, and replaces the peer group. Only the settled deletions pass from the old group to the new
-    /// one.
+    /// Changes the state, and replaces the peer group.
     fn update(&self, apply: impl FnOnce(&mut ReplicationState)) {
         let mut state = self.lock();
         apply(&mut state);
-        if let Some(old_group) = state.group.take() {
-            let peers = old_group.peers();
-            // The old group may not have finished restoring the deletions for a member that joined earlier.
-            state.has_new_member |= !peers.recalled.is_empty();
-            state.settled.extend(peers.recalled.clone());
-            state.settled.extend(peers.deletions.forgotten().clone());
-        }
-        state.group = self.new_peer_group(&mut state).map(Arc::new);
-        self.changed.notify_one();
-    }
-
-    fn new_peer_group(&self, state: &mut ReplicationState) -> Option<PeerGroup> {
-        let certificates = &self.certificates;
         let attester = self.attester.clone();
         let membership =
-            Membership::new(&self.identity, &state.name, &state.members, certificates, attester)?;
-        let group = PeerGroup::new(membership, self.interval?);
-        let settled = std::mem::take(&mut state.settled);
-        if std::mem::take(&mut state.has_new_member) {
-            group.peers().recalled = settled;
-        } else {
-            group.peers().deletions.set_forgotten(settled);
-        }
-        Some(group)
+            Membership::new(&self.identity, &state.name, &state.members, &self.certificates, attester);
+        state.group = membership
+            .zip(self.interval)
+            .map(|(membership, interval)| Arc::new(PeerGroup::new(membership, interval)));
+        self.changed.notify_one();
     }
 
     fn lock(&self) -> MutexGuard<'_, ReplicationState> {
@@ -194,7 +155,7 @@ pub struct PeerGroup {
 
 impl PeerGroup {
     fn new(membership: Membership, interval: Duration) -> Self {
-        let peers = PeerTable::new(membership.node_id, membership.others.iter().map(|member| member.node_id));
+        let peers = PeerTable::new(membership.others.iter().map(|member| member.node_id));
         Self { membership, peers: Mutex::new(peers), hinted: Notify::new(), interval }
     }
 
@@ -217,15 +178,16 @@ impl PeerGroup {
     /// that serve clients. Returns `None` if the HSM is stopping.
     async fn view(&self, engine: &Engine) -> Option<Arc<View>> {
         let hsm = engine.snapshot().await?;
-        let number = {
+        let (number, previous) = {
             let mut peers = self.peers();
             if let Some(view) = peers.view.clone().filter(|view| view.is_of(&hsm)) {
                 return Some(view);
             }
             peers.last_view_number = peers.last_view_number.saturating_add(1);
-            peers.last_view_number
+            (peers.last_view_number, peers.view.clone())
         };
-        let view = Arc::new(task::spawn_blocking(move || View::of(hsm, number)).await.ok()?);
+        let view =
+            Arc::new(task::spawn_blocking(move || View::of(hsm, number, previous.as_deref())).await.ok()?);
         self.peers().view = Some(Arc::clone(&view));
         Some(view)
     }

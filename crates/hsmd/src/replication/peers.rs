@@ -6,21 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::blocked::BlockedKeys;
-use super::deletions::{DeletionTracker, SettledDeletions};
-use super::view::{Digest, View};
+use super::view::{Digest, ListedKey, View};
+use hsm::RecordHash;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
+use protocol::search::KeyRef;
 
 /// The state of all other members.
 pub struct PeerTable {
     /// The cached view of this HSM's own keys.
     pub(super) view: Option<Arc<View>>,
     pub(super) last_view_number: u64,
-    pub(super) deletions: DeletionTracker,
-    /// Deletions that this HSM had dropped because every member had seen them. A member has joined since, so the next
-    /// exchange first restores them.
-    pub(super) recalled: SettledDeletions,
     /// The other members, by node ID.
     pub(super) members: BTreeMap<u32, Peer>,
     /// The members that have connected to this HSM and reported different keys. Each gets an exchange ahead of the
@@ -32,11 +28,12 @@ pub struct PeerTable {
 /// The state of one other member.
 #[derive(Default)]
 pub(super) struct Peer {
-    /// The two sides' views in the last exchange that took no key. While both views stay the same, another exchange is
-    /// pointless, unless the obstacle of a blocked key has changed.
+    /// The two sides' views in the last complete exchange. While both views stay the same, another exchange is
+    /// pointless, unless a key waits.
     pub(super) compared: Option<ComparedViews>,
-    /// The keys that this HSM has fetched from the member, but could not take.
-    pub(super) blocked: BlockedKeys,
+    /// The unsettled tombstones of this HSM that the member had too, at the last comparison. After a restart, the
+    /// members compare again.
+    pub(super) tombstones: BTreeSet<ListedKey>,
     /// The error of the last exchange.
     pub(super) failure: Option<PeerFailure>,
     /// The keys that the member has in a newer version, each with the reason why this HSM has not taken it, if known.
@@ -97,12 +94,10 @@ pub struct ReplicationStats {
 }
 
 impl PeerTable {
-    pub(super) fn new(node_id: u32, others: impl Iterator<Item = u32> + Clone) -> Self {
+    pub(super) fn new(others: impl Iterator<Item = u32>) -> Self {
         Self {
             view: None,
             last_view_number: 0,
-            deletions: DeletionTracker::new(node_id, others.clone()),
-            recalled: SettledDeletions::default(),
             members: others.map(|other| (other, Peer::default())).collect(),
             hints: BTreeSet::new(),
             replicated_keys: 0,
@@ -132,6 +127,14 @@ impl PeerTable {
     pub(super) fn awaits_retry(&self, node_id: u32) -> bool {
         let failure = self.members.get(&node_id).and_then(|peer| peer.failure.as_ref());
         failure.is_some_and(|failure| !failure.is_reported)
+    }
+
+    /// Returns the tombstones of a view that every member has.
+    pub(super) fn seen_by_all(&self, view: &View) -> Vec<(KeyRef, RecordHash)> {
+        let seen = view
+            .tombstones()
+            .filter(|listed| self.members.values().all(|peer| peer.tombstones.contains(listed)));
+        seen.map(|listed| (listed.key, listed.hash)).collect()
     }
 
     pub(super) fn count_replicated(&mut self, keys: usize) {

@@ -1,8 +1,8 @@
 //! The client side of an exchange: this HSM compares its keys with those of another member, and takes the newer keys.
 //!
-//! Each side has a [`View`], a hash tree of its keys. The exchange compares the root digests, then the digests of the
-//! buckets, and then the versions of the keys in the buckets that differ. A deletion is *settled* once every member has
-//! seen it.
+//! Each side has a [`View`], a hash tree of its records. The exchange compares the root digests, then the digests of
+//! the buckets, and then the hashes of the records in the buckets that differ. It fetches the records that differ, and
+//! the values of those keys that this HSM lacks and can store.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
@@ -11,28 +11,26 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
-use tokio::task;
 use tokio::time::sleep;
 
 use super::PeerGroup;
 use super::Replica;
-use super::blocked::{BlockedKeys, Obstacle};
 use super::membership::EXPORTER;
 use super::message::{PeerRejectedError, PeerRequest, PeerResponse, ProofResponse};
-use super::view::{BUCKETS, Digest, View};
-use crate::engine::reservations::ChangeWatch;
-use hsm::{CopiedKey, CopiedObject, Hsm, OfferedKey, Version, VersionOrder};
+use super::view::{Digest, ListedKey, View, differing};
+use hsm::{CopiedObject, Hsm, ReplicationOutcome};
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::key::KeyHandle;
 use protocol::message::Resource;
+use protocol::search::KeyRef;
 use wire::frame::{self, MessageError};
 use wire::link::{Address, CallError, Link, OpenError};
 
 /// The number of keys in one message and one commit; small enough not to delay clients.
 pub(super) const BATCH: usize = 64;
 
-/// The pause between batches, which limits an HSM to about a thousand keys a second.
+/// The pause after a batch that has changed a key, which limits an HSM to about a thousand keys a second.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// An error that ends an exchange early. The keys taken before it stay.
@@ -85,21 +83,6 @@ pub(super) struct ExchangeOutcome {
     pub(super) unordered: BTreeSet<KeyHandle>,
 }
 
-impl ExchangeOutcome {
-    fn add_blocked(&mut self, blocked: &BlockedKeys) {
-        for (handle, obstacle) in blocked.obstacles() {
-            match obstacle {
-                Obstacle::Refused(refusal) => {
-                    self.behind.insert(handle, Some(refusal));
-                }
-                Obstacle::Unordered => {
-                    self.unordered.insert(handle);
-                }
-            }
-        }
-    }
-}
-
 /// An exchange in progress.
 struct Exchange<'a> {
     group: &'a PeerGroup,
@@ -111,6 +94,7 @@ struct Exchange<'a> {
     /// Whether something was left for later, because a client was changing it on either side. Then the next exchange
     /// must not be skipped, even if both views stay the same.
     has_deferred: bool,
+    outcome: ExchangeOutcome,
 }
 
 /// Brings the keys up to date with those of another member; `None` if nothing has changed since the last exchange.
@@ -122,9 +106,14 @@ pub(super) async fn exchange(
     let address = Address::Named(member.hostname.clone(), member.port);
     let tls = Arc::clone(&group.membership.tls);
     let link = Link::open_as_member(&address, tls, &replica.limits).await?;
-    let mut exchange =
-        Exchange { group, replica, link: Some(link), peer: member.node_id, has_deferred: false };
-    exchange.restore_deletions().await?;
+    let mut exchange = Exchange {
+        group,
+        replica,
+        link: Some(link),
+        peer: member.node_id,
+        has_deferred: false,
+        outcome: ExchangeOutcome::default(),
+    };
     let view = group.view(&replica.engine).await.ok_or(ExchangeError::Stopping)?;
     let their_root = exchange.authenticate(&view).await?;
     let outcome = exchange.compare(&view, their_root).await;
@@ -135,26 +124,6 @@ pub(super) async fn exchange(
 }
 
 impl Exchange<'_> {
-    /// If a member has joined, restores the settled deletions that this HSM had dropped, so that they replicate to the
-    /// new member.
-    async fn restore_deletions(&self) -> Result<(), ExchangeError> {
-        loop {
-            let recalled = self.group.peers().recalled.first(BATCH);
-            let count = recalled.len();
-            if count == 0 {
-                return Ok(());
-            }
-            let change = move |hsm: &Hsm, now| {
-                // If a deleted key exists again, someone has restored it on purpose, so do not delete it again.
-                let deleted = recalled.into_iter().filter(|offered| hsm.version(offered.handle).is_none());
-                Ok(hsm.replicate_keys(deleted.collect(), now).events)
-            };
-            self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
-            self.group.peers().recalled.drop_first(count);
-            sleep(PAUSE).await;
-        }
-    }
-
     /// Authenticates both sides, and returns the other member's root digest.
     async fn authenticate(&mut self, view: &View) -> Result<Digest, ExchangeError> {
         let membership = &self.group.membership;
@@ -172,83 +141,76 @@ impl Exchange<'_> {
     }
 
     /// Pulls whatever is newer on the other member, whose root digest is `their_root`. Returns `None` if neither side
-    /// has changed since an exchange that took nothing.
+    /// has changed since the last exchange.
     async fn compare(
         &mut self,
         view: &View,
         their_root: Digest,
     ) -> Result<Option<ExchangeOutcome>, ExchangeError> {
         if their_root == view.root {
-            self.group.peers().deletions.all_seen_by(self.peer, view.all());
-            self.group.peers().peer(self.peer).blocked = BlockedKeys::default();
-            self.forget_settled().await;
+            self.group.peers().peer(self.peer).tombstones = view.tombstones().collect();
+            self.settle(view).await;
             return Ok(Some(ExchangeOutcome::default()));
         }
-        self.recheck_blocked_keys().await?;
-        if self.group.peers().is_compared(self.peer, view, their_root) {
+        // The obstacle of a waiting key may be a session key, whose end changes no view.
+        let has_waiting_keys = !self.group.peers().peer(self.peer).behind.is_empty();
+        if !has_waiting_keys && self.group.peers().is_compared(self.peer, view, their_root) {
+            self.settle(view).await;
             return Ok(None);
         }
-        let wanted = self.outdated_keys(view).await?;
-        let outcome = self.pull_keys(&wanted).await?;
-        if outcome.taken == 0 && !self.has_deferred {
-            self.group.peers().peer(self.peer).compared = Some((view.number, their_root));
-        }
-        self.forget_settled().await;
-        Ok(Some(outcome))
-    }
 
-    /// Forgets the blocked keys whose obstacles are gone, so that this exchange fetches those keys again.
-    async fn recheck_blocked_keys(&self) -> Result<(), ExchangeError> {
-        let before = mem::take(&mut self.group.peers().peer(self.peer).blocked);
-        if before.is_empty() {
-            return Ok(());
-        }
-
-        // A session key can be the obstacle, and the view is not renewed when a session key ends. So use a snapshot.
-        let hsm = self.replica.engine.snapshot().await.ok_or(ExchangeError::Stopping)?;
-        let rechecked = task::spawn_blocking(move || {
-            let blocked = before.still_blocked_in(&hsm);
-            let has_changed = blocked.obstacles().ne(before.obstacles());
-            (blocked, has_changed)
-        });
-        let (blocked, has_changed) = rechecked.await.map_err(|_| ExchangeError::Stopping)?;
-
-        let mut peers = self.group.peers();
-        let peer = peers.peer(self.peer);
-        peer.blocked = blocked;
-        if has_changed {
-            peer.compared = None;
-        }
-        Ok(())
-    }
-
-    /// Returns the keys that the other member has in a version that this HSM never had. Along the way, this pulls newer
-    /// certificates, and tells the member which deletions this HSM has.
-    async fn outdated_keys(&mut self, view: &View) -> Result<BTreeMap<KeyHandle, Version>, ExchangeError> {
-        let PeerResponse::Buckets(theirs) = self.send(&PeerRequest::Buckets).await? else {
+        let PeerResponse::Digests(theirs) = self.send(&PeerRequest::Digests).await? else {
             return Err(MessageError.into());
         };
-        // A member that stores certificates lists one more bucket for them, after the buckets of keys.
-        if theirs.len() > BUCKETS as usize && theirs.last() != view.buckets.last() {
+        if theirs.certificates != view.digests.certificates {
             self.pull_certificates(view).await?;
         }
-        let mut wanted = BTreeMap::new();
-        for (number, (own, theirs)) in (0..BUCKETS).zip(view.buckets.iter().zip(theirs)) {
-            if *own == theirs {
-                continue;
-            }
-            let deletions = self.group.peers().deletions.of(view.bucket(number));
-            let response = self.send(&PeerRequest::Bucket(number, deletions)).await?;
-            let PeerResponse::Bucket(versions, deletions) = response else { return Err(MessageError.into()) };
-            let peers = &mut *self.group.peers();
-            peers.deletions.learn(&deletions, self.peer, |handle| view.hsm.version(handle));
-            let is_new = |(handle, version): &(KeyHandle, _)| {
-                view.hsm.order(*handle, *version, None) != VersionOrder::Known
-                    && !peers.deletions.is_forgotten(*handle, *version)
+        // The deleted users come first, because the other member's records no longer mention their shares.
+        for bucket in differing(&view.digests.deleted_users, &theirs.deleted_users) {
+            let PeerResponse::DeletedUsers(offered) = self.send(&PeerRequest::DeletedUsers(bucket)).await?
+            else {
+                return Err(MessageError.into());
             };
-            wanted.extend(versions.into_iter().filter(is_new));
+            self.join(move |hsm, now| hsm.replicate_deleted_users(offered, now)).await?;
         }
-        Ok(wanted)
+        let wanted = self.differing_keys(view, &theirs.keys).await?;
+        self.pull_keys(&wanted).await?;
+
+        if !self.has_deferred {
+            self.group.peers().peer(self.peer).compared = Some((view.number, their_root));
+        }
+        self.settle(view).await;
+        Ok(Some(mem::take(&mut self.outcome)))
+    }
+
+    /// Returns the keys for which the other member has another record, tombstones first. Along the way, this notes
+    /// which of this HSM's tombstones the member has.
+    async fn differing_keys(
+        &mut self,
+        view: &View,
+        digests: &[Digest],
+    ) -> Result<Vec<KeyRef>, ExchangeError> {
+        let mut wanted = BTreeSet::new();
+        let mut shared_tombstones: BTreeSet<_> = view.tombstones().collect();
+        for bucket in differing(&view.digests.keys, digests) {
+            let own = view.buckets.get(bucket).map_or(&[][..], Vec::as_slice);
+            let request = PeerRequest::Bucket(bucket, own.iter().map(|listed| listed.key).collect());
+            let PeerResponse::Bucket(theirs) = self.send(&request).await? else {
+                return Err(MessageError.into());
+            };
+            let mut theirs = BTreeSet::from_iter(theirs);
+            for listed in own {
+                if !theirs.remove(listed) {
+                    shared_tombstones.remove(listed);
+                }
+            }
+            // What remains may still be a tombstone that this HSM has settled.
+            wanted.extend(
+                theirs.into_iter().filter(|listed| ListedKey::of(&view.hsm, listed.key) != Some(*listed)),
+            );
+        }
+        self.group.peers().peer(self.peer).tombstones = shared_tombstones;
+        Ok(wanted.into_iter().map(|listed| listed.key).collect())
     }
 
     /// Pulls the newer certificates, except those that clients of this HSM are changing meanwhile.
@@ -275,94 +237,90 @@ impl Exchange<'_> {
         Ok(())
     }
 
-    /// Fetches and merges the wanted keys, except those that are blocked in the wanted version.
-    async fn pull_keys(
-        &mut self,
-        wanted: &BTreeMap<KeyHandle, Version>,
-    ) -> Result<ExchangeOutcome, ExchangeError> {
-        let mut outcome = ExchangeOutcome::default();
-        let to_fetch: Vec<_> = {
-            let mut peers = self.group.peers();
-            let blocked = &mut peers.peer(self.peer).blocked;
-            blocked.retain_wanted(wanted);
-            outcome.add_blocked(blocked);
-            wanted.keys().copied().filter(|handle| !blocked.contains(*handle)).collect()
-        };
-        outcome.behind.extend(to_fetch.iter().map(|handle| (*handle, None)));
-
-        for batch in to_fetch.chunks(BATCH) {
+    /// Joins the records of the wanted keys, and fetches the values that this HSM then needs.
+    async fn pull_keys(&mut self, wanted: &[KeyRef]) -> Result<(), ExchangeError> {
+        self.outcome.behind.extend(wanted.iter().map(|key| (key.handle, None)));
+        for batch in wanted.chunks(BATCH) {
             // Publish the keys that are still to be taken, so that monitoring shows the progress.
-            self.group.peers().peer(self.peer).set_behind(&outcome.behind);
-            let watch = self.replica.engine.reservations.watch();
-            let PeerResponse::Keys(offered) = self.send(&PeerRequest::Keys(batch.to_vec())).await? else {
-                return Err(MessageError.into());
-            };
-            let BatchOutcome { decided, taken, blocked } = self.merge_batch(offered, watch).await?;
-            self.has_deferred |= decided < batch.len();
-            outcome.behind.retain(|handle, _| !batch.contains(handle));
-            self.group.peers().count_replicated(taken);
-            outcome.taken = outcome.taken.saturating_add(taken);
-            outcome.add_blocked(&blocked);
-            self.group.peers().peer(self.peer).blocked.extend(blocked);
-            sleep(PAUSE).await;
+            self.group.peers().peer(self.peer).set_behind(&self.outcome.behind);
+            for key in batch {
+                self.outcome.behind.remove(&key.handle);
+            }
+            let taken_before = self.outcome.taken;
+            let to_fetch = self.pull_batch(PeerRequest::Records, batch.to_vec()).await?;
+            if !to_fetch.is_empty() {
+                self.pull_batch(PeerRequest::Keys, to_fetch).await?;
+            }
+            if self.outcome.taken > taken_before {
+                sleep(PAUSE).await;
+            }
         }
-        Ok(outcome)
+        Ok(())
     }
 
-    /// Merges a batch, except for the keys that clients have been changing since the batch was requested. `watch` has
-    /// collected those keys. The offered keys are *masked*, that is, encrypted for the transfer.
-    async fn merge_batch(
-        &self,
-        offered: Vec<OfferedKey<Vec<u8>>>,
-        watch: Arc<ChangeWatch>,
-    ) -> Result<BatchOutcome, ExchangeError> {
+    /// Requests and joins a batch, and returns the keys whose values are needed. It leaves out the keys that clients
+    /// have been changing since the request.
+    async fn pull_batch(
+        &mut self,
+        request: fn(Vec<KeyRef>) -> PeerRequest,
+        keys: Vec<KeyRef>,
+    ) -> Result<Vec<KeyRef>, ExchangeError> {
+        let watch = self.replica.engine.reservations.watch();
+        let count = keys.len();
+        let PeerResponse::Offers(offered) = self.send(&request(keys)).await? else {
+            return Err(MessageError.into());
+        };
+        let handles: Vec<_> = offered.iter().map(|offered| offered.reference.handle).collect();
         let unmasked = self.replica.worker.with_vault(move |vault| {
             let unmask = |object: Vec<u8>| match vault.unmask(&object)? {
                 CopiedObject::Key(key) => Ok(key),
                 CopiedObject::User(_) => Err(Refusal::MaskedObjectInvalid),
             };
-            let has_matching_handle = |offered: &OfferedKey<CopiedKey>| {
-                offered.key.as_ref().is_none_or(|key| key.handle == offered.handle)
-            };
-            let unmasked = offered.into_iter().map(|offered| offered.map(unmask));
-            // An offer whose key has another handle is skipped. An error passes the filter, and fails the whole batch.
-            unmasked
-                .filter(|offered| offered.as_ref().map_or(true, has_matching_handle))
-                .collect::<Result<Vec<_>, _>>()
+            offered.into_iter().map(|offered| offered.map(unmask)).collect::<Result<Vec<_>, _>>()
         });
         let mut offered = unmasked.await.ok_or(ExchangeError::Stopping)?.map_err(ExchangeError::Refused)?;
 
-        let (sender, receiver) = oneshot::channel();
-        let change = move |hsm: &Hsm, now| {
-            // The engine runs this closure exclusively, so no commit can come between the check and the events. An
-            // offer without a key is a deletion. It is taken regardless, because a deletion wins over any change.
-            offered.retain(|offered| offered.key.is_none() || !watch.has_seen(Resource::Key(offered.handle)));
-            let decided = offered.len();
-            let outcome = hsm.replicate_keys(offered.clone(), now);
-            let blocked = BlockedKeys::among(offered, &outcome);
-            // Sending fails only if the exchange has been cancelled.
-            let _ = sender.send(BatchOutcome { decided, taken: outcome.taken.len(), blocked });
-            Ok(outcome.events)
-        };
-
-        self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
-        receiver.await.map_err(|_| ExchangeError::Stopping)
+        let is_changing = move |handle: KeyHandle| watch.has_seen(Resource::Key(handle));
+        let is_left_out = is_changing.clone();
+        // The engine runs this closure exclusively, so no commit can come between the check and the events.
+        let to_fetch = self.join(move |hsm, now| {
+            offered.retain(|offered| !offered.record.exists() || !is_left_out(offered.reference.handle));
+            hsm.replicate_keys(offered, now)
+        });
+        let to_fetch = to_fetch.await?;
+        self.has_deferred |= handles.len() < count || handles.into_iter().any(is_changing);
+        Ok(to_fetch)
     }
 
-    /// Drops the deletions that every member has seen. This happens only at the end of an exchange. Before that, a copy
-    /// of a deleted key may still be on its way, sent before the member saw the deletion, and without the record of the
-    /// deletion that copy would bring the key back.
-    async fn forget_settled(&self) {
-        let settled = self.group.peers().deletions.to_forget();
-        if settled.is_empty() {
-            return;
-        }
-        let Some(view) = self.group.view(&self.replica.engine).await else { return };
-        let handles: Vec<_> = settled.iter().map(|(handle, _)| *handle).collect();
-        let remembered = view.hsm.offer(&handles);
-        let changed = self.replica.engine.transact(move |hsm, _| Ok(hsm.forgotten(&settled))).await;
-        if changed.is_ok() {
-            self.group.peers().deletions.forget(remembered);
+    /// Commits the events of a decision of the HSM, notes its outcome, and returns the keys whose values are needed.
+    async fn join(
+        &mut self,
+        decide: impl FnOnce(&Hsm, u64) -> ReplicationOutcome + Send + 'static,
+    ) -> Result<Vec<KeyRef>, ExchangeError> {
+        let (sender, receiver) = oneshot::channel();
+        let change = move |hsm: &Hsm, now| {
+            let mut outcome = decide(hsm, now);
+            let events = mem::take(&mut outcome.events);
+            // Sending fails only if the exchange has been cancelled.
+            let _ = sender.send(outcome);
+            Ok(events)
+        };
+        self.replica.engine.transact(change).await.map_err(ExchangeError::Refused)?;
+        let ReplicationOutcome { taken, to_fetch, waiting, colliding, .. } =
+            receiver.await.map_err(|_| ExchangeError::Stopping)?;
+        self.group.peers().count_replicated(taken.len());
+        self.outcome.taken = self.outcome.taken.saturating_add(taken.len());
+        self.outcome.behind.extend(waiting.into_iter().map(|(handle, refusal)| (handle, Some(refusal))));
+        self.outcome.unordered.extend(colliding);
+        Ok(to_fetch)
+    }
+
+    /// Settles the tombstones that every member has, so that comparisons do not grow with every key ever deleted.
+    async fn settle(&self, view: &View) {
+        let seen = self.group.peers().seen_by_all(view);
+        if !seen.is_empty() {
+            // After a failure, the next exchange tries again.
+            let _ = self.replica.engine.transact(move |hsm, _| Ok(hsm.settled(&seen))).await;
         }
     }
 
@@ -375,13 +333,4 @@ impl Exchange<'_> {
         self.link = Some(link);
         Ok(response)
     }
-}
-
-/// The result of one batch.
-struct BatchOutcome {
-    /// The number of keys that this HSM has decided on. The other keys of the batch are left for a later exchange.
-    decided: usize,
-    taken: usize,
-    /// The keys that cannot be taken yet, for example because a user is missing.
-    blocked: BlockedKeys,
 }

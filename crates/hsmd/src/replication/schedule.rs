@@ -36,7 +36,7 @@ pub(crate) async fn replicate(replica: Replica) {
         let running = async {
             match &group {
                 Some(group) => run_exchanges(group, &replica).await,
-                None => forget_alone(replication, &replica.engine).await,
+                None => settle_alone(replication, &replica.engine).await,
             }
         };
         // A notification may be left from an earlier change. `biased` consumes it before an exchange begins. Otherwise
@@ -45,19 +45,18 @@ pub(crate) async fn replicate(replica: Replica) {
     }
 }
 
-/// Regularly drops the records of deletions on an HSM that has no other member to tell of them. Never returns.
-async fn forget_alone(replication: &Replication, engine: &Engine) {
+/// Regularly settles the tombstones of an HSM that has no other member to tell of them. Never returns.
+async fn settle_alone(replication: &Replication, engine: &Engine) {
     let Some(interval) = replication.interval_alone() else { return pending().await };
     loop {
         sleep(interval).await;
         let Some(hsm) = engine.snapshot().await else { return pending().await };
-        let deletions: Vec<_> = hsm.deletions().collect();
-        let handles: Vec<_> = deletions.iter().map(|(handle, _)| *handle).collect();
-        // Keep the deletions in memory, because an HSM that joins later may still have the keys.
-        let remembered = hsm.offer(&handles);
-        if !deletions.is_empty() && engine.transact(move |hsm, _| Ok(hsm.forgotten(&deletions))).await.is_ok()
-        {
-            replication.lock().settled.add(remembered);
+        let tombstone =
+            |key| hsm.record(key).filter(|record| !record.exists()).map(|record| (key, record.hash()));
+        let tombstones: Vec<_> = hsm.compared_keys().filter_map(tombstone).collect();
+        if !tombstones.is_empty() {
+            // After a failure, the next interval tries again.
+            let _ = engine.transact(move |hsm, _| Ok(hsm.settled(&tombstones))).await;
         }
     }
 }
@@ -145,12 +144,12 @@ impl PeerGroup {
 
         let newly_unordered: Vec<_> = unordered.difference(&peer.unordered).collect();
         for handle in newly_unordered.iter().take(MAX_LOGGED_KEYS) {
-            tracing::warn!(%hsm_id, node, key = %handle, "changed on both HSMs: it stays as it is, as they may be different keys");
+            tracing::warn!(%hsm_id, node, key = %handle, "the two HSMs have different keys under this handle, and both stay");
         }
         if newly_waiting.len() > MAX_LOGGED_KEYS || newly_unordered.len() > MAX_LOGGED_KEYS {
             let waiting = behind.len();
-            let changed = unordered.len();
-            tracing::warn!(%hsm_id, node, waiting, changed, "more keys wait, or were changed on both HSMs");
+            let colliding = unordered.len();
+            tracing::warn!(%hsm_id, node, waiting, colliding, "more keys wait, or have the handle of another key");
         }
 
         peer.behind = behind;

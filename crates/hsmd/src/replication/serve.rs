@@ -1,6 +1,7 @@
 //! The server side of an exchange, in which another member, the *caller*, pulls newer keys from this HSM. The server
 //! reveals nothing to a caller that has not proved to be a member of this cluster.
 
+use std::collections::BTreeSet;
 use std::io;
 
 use tokio::net::TcpStream;
@@ -9,17 +10,19 @@ use tokio_rustls::server::TlsStream;
 
 use super::Replica;
 use super::membership::EXPORTER;
-use super::message::{
-    Deletion, PeerInfo, PeerRejectedError, PeerRequest, PeerResponse, Proof, ProofResponse,
-};
-use super::view::{View, versions_in_bucket};
+use super::message::{PeerInfo, PeerRejectedError, PeerRequest, PeerResponse, Proof, ProofResponse};
+use super::view::{ListedKey, View, deleted_users_in, keys_in};
 use super::{PeerGroup, pull};
-use hsm::{CopiedObject, Hsm, Version};
-use protocol::key::KeyHandle;
+use hsm::{CopiedKey, CopiedObject, OfferedKey};
 use protocol::message::Resource;
-use wire::frame::{self, Frames, MAX_CALL, MAX_HELLO, MessageError};
+use protocol::search::KeyRef;
+use wire::frame::{self, Frames, MAX_HELLO, MAX_RESPONSE, MessageError};
 
 type Connection = Frames<TlsStream<TcpStream>>;
+
+/// The size at which a response gets no more records, in bytes. A record is usually below 100 bytes, but has up to 600
+/// for each user from whom a share was withdrawn.
+const MAX_RECORD_BYTES: usize = MAX_RESPONSE / 4;
 
 /// Reads the caller's proof of membership and responds to it; `None` if the caller is rejected.
 pub(crate) async fn admit_peer(
@@ -32,12 +35,12 @@ pub(crate) async fn admit_peer(
     let proof: Proof = frame::decode(&frame?).map_err(invalid_data)?;
     let (response, member) = authenticate(frames, replica, proof).await;
     frames.send(frame::encode(&response).map_err(invalid_data)?).await?;
-    frames.set_limit(MAX_CALL);
+    frames.set_limit(MAX_RESPONSE);
     Ok(member)
 }
 
 /// A caller that has proved to be a member.
-pub(crate) struct AuthenticatedPeer(PeerInfo);
+pub(crate) struct AuthenticatedPeer(());
 
 /// Verifies a caller's proof. Returns the response to send, and the caller if it is accepted.
 async fn authenticate(
@@ -53,14 +56,14 @@ async fn authenticate(
     }
     let Some(view) = group.view(&replica.engine).await else { return (Err(PeerRejectedError::Off), None) };
     group.record_call(&proof.info, &view);
-    (Ok(group.membership.info(view.root)), Some(AuthenticatedPeer(proof.info)))
+    (Ok(group.membership.info(view.root)), Some(AuthenticatedPeer(())))
 }
 
 /// Serves the requests of a member until it disconnects.
 pub(crate) async fn serve_peer(
     frames: &mut Connection,
     replica: &Replica,
-    AuthenticatedPeer(info): AuthenticatedPeer,
+    _proof: AuthenticatedPeer,
 ) -> io::Result<()> {
     let Some(group) = replica.replication.peer_group() else { return Ok(()) };
     loop {
@@ -73,7 +76,7 @@ pub(crate) async fn serve_peer(
             Err(_) => return Err(io::ErrorKind::TimedOut.into()),
         };
         let request: PeerRequest = frame::decode(&frame).map_err(invalid_data)?;
-        let response = group.respond(request, info.node_id, replica).await;
+        let response = group.respond(request, replica).await;
         let response = response.ok_or_else(|| io::Error::other("the HSM cannot respond now"))?;
         frames.send(frame::encode(&response).map_err(invalid_data)?).await?;
     }
@@ -81,18 +84,18 @@ pub(crate) async fn serve_peer(
 
 impl PeerGroup {
     /// Records a calling member's root digest, which is the hash of all its keys. If the digest equals this HSM's, the
-    /// member has seen all of this HSM's deletions. Otherwise this HSM schedules its own exchange with the member.
+    /// member has all of this HSM's tombstones. Otherwise this HSM schedules its own exchange with the member.
     fn record_call(&self, info: &PeerInfo, view: &View) {
         let mut peers = self.peers();
         if info.root == view.root {
-            peers.deletions.all_seen_by(info.node_id, view.all());
+            peers.peer(info.node_id).tombstones = view.tombstones().collect();
         } else if peers.hint(info.node_id, view, info.root) {
             self.hinted.notify_one();
         }
     }
 
     /// Returns the response to a request; `None` if the HSM is stopping, or its store fails.
-    async fn respond(&self, request: PeerRequest, caller: u32, replica: &Replica) -> Option<PeerResponse> {
+    async fn respond(&self, request: PeerRequest, replica: &Replica) -> Option<PeerResponse> {
         // A client reserves a key on the HSMs while it changes the key, and a reserved key must not be copied. Read the
         // reservations before taking the snapshot. If a change ends between these two steps, it is in the snapshot. If
         // a change begins between them, it also reserves the key on the caller, which then discards the copy.
@@ -101,18 +104,36 @@ impl PeerGroup {
         // slow, because an exchange can have hundreds of requests.
         let hsm = replica.engine.snapshot().await?;
 
+        let offers = |keys: Vec<KeyRef>| {
+            let free = keys
+                .into_iter()
+                .take(pull::BATCH)
+                .filter(|key| !reserved.contains(&Resource::Key(key.handle)));
+            within_limit(free.filter_map(|key| hsm.offer(key)))
+        };
         match request {
-            PeerRequest::Buckets => {
-                Some(PeerResponse::Buckets(self.view(&replica.engine).await?.buckets.clone()))
+            PeerRequest::Digests => {
+                Some(PeerResponse::Digests(self.view(&replica.engine).await?.digests.clone()))
             }
-            PeerRequest::Bucket(number, listed) => {
-                let (versions, deletions) = self.bucket(&hsm, number, &listed, caller);
-                Some(PeerResponse::Bucket(versions, deletions))
+            PeerRequest::DeletedUsers(bucket) => {
+                Some(PeerResponse::DeletedUsers(deleted_users_in(&hsm, bucket)))
             }
-            PeerRequest::Keys(mut handles) => {
-                handles.retain(|handle| !reserved.contains(&Resource::Key(*handle)));
-                self.keys(&hsm, &handles, replica).await
+            PeerRequest::Bucket(bucket, of_caller) => {
+                let keys: BTreeSet<_> = keys_in(&hsm, bucket).chain(of_caller).collect();
+                Some(PeerResponse::Bucket(
+                    keys.into_iter().filter_map(|key| ListedKey::of(&hsm, key)).collect(),
+                ))
             }
+            PeerRequest::Records(keys) => {
+                let without_value = |OfferedKey { reference, record, owner, .. }| OfferedKey {
+                    reference,
+                    record,
+                    owner,
+                    key: None,
+                };
+                Some(PeerResponse::Offers(offers(keys).into_iter().map(without_value).collect()))
+            }
+            PeerRequest::Keys(keys) => export(offers(keys), replica).await.map(PeerResponse::Offers),
             PeerRequest::Certificates => {
                 let mut versions = hsm.certificate_versions();
                 versions.retain(|id, _| !reserved.contains(&Resource::Certificate(*id)));
@@ -121,38 +142,30 @@ impl PeerGroup {
             PeerRequest::Certificate(id) => hsm.offer_certificate(id).map(PeerResponse::Certificate),
         }
     }
+}
 
-    /// Returns the versions of the keys in a bucket, and the deletions to report: this HSM's own, and those that the
-    /// caller has `listed` although every member has already seen them.
-    fn bucket(
-        &self,
-        hsm: &Hsm,
-        number: u32,
-        listed: &[Deletion],
-        caller: u32,
-    ) -> (Vec<(KeyHandle, Version)>, Vec<Deletion>) {
-        let versions = versions_in_bucket(hsm, number);
-        let deletions = &mut self.peers().deletions;
-        deletions.learn(listed, caller, |handle| hsm.version(handle));
-        let own = deletions.of(versions.iter().copied());
-        let settled = deletions.settled(listed);
-        (versions, own.into_iter().chain(settled).collect())
-    }
+/// Returns the first offers, as long as their records fit into a response.
+fn within_limit(offers: impl Iterator<Item = OfferedKey<CopiedKey>>) -> Vec<OfferedKey<CopiedKey>> {
+    let mut bytes = 0_usize;
+    let fits = |offer: &OfferedKey<CopiedKey>| {
+        let fits = bytes < MAX_RECORD_BYTES;
+        bytes =
+            bytes.saturating_add(postcard::experimental::serialized_size(&offer.record).unwrap_or_default());
+        fits
+    };
+    offers.take_while(fits).collect()
+}
 
-    /// Returns at most one batch of keys, encrypted for the transfer, and records their export in the audit log.
-    async fn keys(&self, hsm: &Hsm, handles: &[KeyHandle], replica: &Replica) -> Option<PeerResponse> {
-        let handles = handles.get(..pull::BATCH.min(handles.len()))?;
-        let offered = hsm.offer(handles);
-        let exported = offered.iter().filter(|offered| offered.key.is_some());
-        let exported: Vec<_> = exported.map(|offered| offered.handle).collect();
-        let masked = replica.worker.with_vault(move |vault| {
-            let mask = |key| vault.mask(CopiedObject::Key(key));
-            offered.into_iter().map(|offered| offered.map(mask)).collect::<Result<_, _>>()
-        });
-        let masked = masked.await?.ok()?;
-        replica.engine.transact(move |hsm, now| Ok(hsm.offered(&exported, now))).await.ok()?;
-        Some(PeerResponse::Keys(masked))
-    }
+/// Encrypts offered keys for the transfer, and records their export in the audit log.
+async fn export(offers: Vec<OfferedKey<CopiedKey>>, replica: &Replica) -> Option<Vec<OfferedKey<Vec<u8>>>> {
+    let exported: Vec<_> = offers.iter().filter_map(|offer| Some(offer.key.as_ref()?.handle)).collect();
+    let masked = replica.worker.with_vault(move |vault| {
+        let mask = |key| vault.mask(CopiedObject::Key(key));
+        offers.into_iter().map(|offer| offer.map(mask)).collect::<Result<_, _>>()
+    });
+    let masked = masked.await?.ok()?;
+    replica.engine.transact(move |hsm, now| Ok(hsm.offered(&exported, now))).await.ok()?;
+    Some(masked)
 }
 
 fn invalid_data(error: MessageError) -> io::Error {

@@ -3,10 +3,9 @@
 use bytes::Bytes;
 
 use crate::engine::Engine;
-use protocol::Reply;
 use protocol::device::Member;
-use protocol::key::KeyHandle;
-use protocol::message::{Call, Notice, Resource, Response, Round};
+use protocol::message::{Notice, Response, Round, Terms};
+use protocol::{Reply, Request};
 use wire::frame::{self, MessageError};
 
 /// The list of members that was last sent on one connection. `None` if the client has not asked for the list.
@@ -15,18 +14,21 @@ pub(super) struct ListedMembers(Option<Vec<Member>>);
 
 /// What the notice reports if a call succeeds.
 #[derive(Clone, Copy)]
-pub(super) enum Subject {
+pub(super) enum Subject<'a> {
     Nothing,
-    Key(KeyHandle),
+    Context(&'a Request),
     Members,
 }
 
-impl Subject {
-    pub(super) fn of(call: &Call) -> Self {
-        match (call.round, Resource::of(&call.request)) {
-            (Round::Rehearse, Some(Resource::Key(handle))) => Self::Key(handle),
-            (Round::Perform(_), _) if call.request.needs_every_member() => Self::Members,
-            (Round::Rehearse | Round::Perform(_), _) => Self::Nothing,
+impl<'a> Subject<'a> {
+    pub(super) fn of(round: Round, request: &'a Request, terms: &Terms) -> Self {
+        // Only a token key has an open dot.
+        let deletes_token_key = matches!(request, Request::DeleteKey(_))
+            && terms.context.as_ref().is_some_and(|context| context.seen.is_open());
+        match round {
+            Round::Rehearse if request.has_context() => Self::Context(request),
+            Round::Perform(_) if request.needs_every_member() || deletes_token_key => Self::Members,
+            Round::Rehearse | Round::Perform(_) => Self::Nothing,
         }
     }
 }
@@ -36,7 +38,7 @@ impl ListedMembers {
     pub(super) fn encode(
         &mut self,
         response: &Response,
-        subject: Subject,
+        subject: Subject<'_>,
         engine: &Engine,
     ) -> Result<Bytes, MessageError> {
         if let Ok(Some(Reply::ListMembers(members))) = response {
@@ -46,7 +48,7 @@ impl ListedMembers {
         let members_changed = self.0.as_ref().is_some_and(|listed| **listed != *engine.members());
         let mut notice = Notice { members_changed, ..Notice::default() };
         match (response, subject) {
-            (Ok(_), Subject::Key(handle)) => notice.key = engine.key_ref(handle),
+            (Ok(_), Subject::Context(request)) => notice.context = Some(engine.change_context(request)),
             (Ok(_), Subject::Members) => notice.members = Some(engine.members().to_vec()),
             (Err(_), _) | (_, Subject::Nothing) => {}
         }

@@ -30,7 +30,6 @@ use crate::replication;
 use hsm::{SessionId, Verdict, Work};
 use protocol::masked::{InsertKey, InsertUser, OnConflict};
 use protocol::message::{Call, Hello, MEMBER, Reservation, Response, Round, Terms, VERSION, Welcome};
-use protocol::search::KeyRef;
 use protocol::{Effect, Refusal, Reply, Request};
 use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_CALL, MAX_HELLO, frames};
 use wire::link::Origin;
@@ -211,22 +210,23 @@ async fn serve_calls(
         };
         let Some(frame) = frame else { return Ok(()) };
         // The terms are the call's preconditions: which keys its handles must refer to, and what to reserve or release.
-        let (call, terms) = frame::decode_call(&frame)?;
+        let (Call { round, request }, terms) = frame::decode_call(&frame)?;
+        let call = Call { round, request: Arc::new(request) };
         let fault = trigger_fault(frames, &terms, shared).await?;
         let fault_may_close = damage::may_close_after(&call.request, &terms);
 
         // A login raises the size limit of frames, but only `InsertKeys` may use the extra room.
-        if frame.len() > MAX_CALL && !matches!(call.request, Request::InsertKeys(_)) {
+        if frame.len() > MAX_CALL && !matches!(*call.request, Request::InsertKeys(_)) {
             return Err(frame::MessageError.into());
         }
         let name = call.request.name();
-        let subject = Subject::of(&call);
+        let subject = Subject::of(round, &call.request, &terms);
 
         tracked.set_stage(Stage::Calling);
-        let mut response = if matches!(call.request, Request::SetMutualTls(_)) && !has_certificate {
+        let mut response = if matches!(*call.request, Request::SetMutualTls(_)) && !has_certificate {
             Err(Refusal::ClientCertificateNeeded)
         } else {
-            execute_with_reservation((call, terms), shared, session, tracked, &mut hashes, &mut reservation)
+            execute_with_reservation((&call, terms), shared, session, tracked, &mut hashes, &mut reservation)
                 .await
         };
         // `PrintKeys` lists fingerprints of keys. Only replication knows which of those keys it cannot merge with
@@ -366,7 +366,7 @@ fn ignore_unclean_close(frame: io::Result<Bytes>) -> Result<Option<Bytes>, Sessi
 /// the commit *redeems* it, which keeps it from expiring while the commit runs. The reservation normally ends with the
 /// connection's next call, whether or not that call is the commit.
 async fn execute_with_reservation<'a>(
-    (call, mut terms): (Call, Terms),
+    (call, mut terms): (&Call<Arc<Request>>, Terms),
     shared: &'a Shared,
     session: SessionId,
     tracked: &TrackedConnection,
@@ -407,7 +407,7 @@ async fn execute_with_reservation<'a>(
         // A request that copies a user or a key out of the HSM waits for any change of it that is in progress.
         shared.engine.wait_if_extraction(&call.request).await?;
     }
-    let response = execute(call, &terms.keys, shared, session, hashes).await;
+    let response = execute(call, &terms, shared, session, hashes).await;
     let passed_dry_run = response == Ok(None);
     if passed_dry_run {
         *reservation = held;
@@ -418,33 +418,35 @@ async fn execute_with_reservation<'a>(
 /// Lets the engine decide a request. If the decision needs slow work, such as hashing a password, the worker does that
 /// outside the engine, and the engine decides again with the result. A dry run that passes returns `Ok(None)`.
 async fn execute(
-    call: Call,
-    keys: &[KeyRef],
+    call: &Call<Arc<Request>>,
+    terms: &Terms,
     shared: &Shared,
     session: SessionId,
     hashes: &mut RecentHashes,
 ) -> Response {
-    let Call { round, request } = call;
-    let request = Arc::new(request);
+    let Call { round, ref request } = *call;
+    // A key's first encryption is written to the store. If that write has just failed, the HSM now goes without it.
+    let mut may_repeat = matches!(**request, Request::Encrypt(_) | Request::EncryptMore(_));
     let mut work_result = None;
 
     for _ in 0..MAX_ATTEMPTS {
         let attempt = Attempt {
-            request: Arc::clone(&request),
+            request: Arc::clone(request),
             round,
-            keys: keys.to_vec(),
+            terms: terms.clone(),
             caller: session,
-            worked: work_result,
+            worked: work_result.take(),
         };
         match (shared.engine.decide(attempt).await, round) {
+            (Verdict::Refused(Refusal::StoreFailure), _) if may_repeat => may_repeat = false,
             (Verdict::Refused(refusal), _) => return Err(refusal),
             (Verdict::Reply(_), Round::Rehearse) => return Ok(None),
-            (Verdict::Needs(work), Round::Rehearse) if !is_needed_in_dry_run(&work, &request) => {
+            (Verdict::Needs(work), Round::Rehearse) if !is_needed_in_dry_run(&work, request) => {
                 return Ok(None);
             }
             (Verdict::Reply(reply), Round::Perform(_)) => return Ok(Some(reply)),
             (Verdict::Needs(work), Round::Rehearse | Round::Perform(_)) => {
-                let done = shared.worker.run(work, &request, hashes).await;
+                let done = shared.worker.run(work, request, hashes).await;
                 work_result = Some(done.ok_or(Refusal::OutOfResources)?);
             }
         }

@@ -2,6 +2,9 @@
 
 use protocol::Refusal;
 
+const TRUST_LOSES_DATA: &str = "A trusted key never decrypts data again, so trust a new key instead.\n\
+    To give up the data, the owner turns off decrypt on this key, its copies and its pair: setAttribute <key-handle> 261 0";
+
 /// The way to recover from an HSM error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Remedy {
@@ -60,6 +63,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
              with registerQuorumPubKey.",
         ),
         R::KeyQuorumNeedsUser => Remedy::ShareFirst,
+        R::KeyHasEncrypted => Line(TRUST_LOSES_DATA),
         R::HandleAmbiguous => Line("compareHSM shows which servers have which key; to choose one, use server mode"),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")

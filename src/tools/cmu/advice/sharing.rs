@@ -15,12 +15,6 @@ use protocol::key::{DescribeKey, KeyClass, KeyDescription, KeyHandle, ReadAttrib
 use protocol::user::{ListKeysNeeding, ListUsers, UserRow, UserType};
 
 const AMBIGUOUS_ID: &str = "An ID means different users on different servers; give the users by name";
-const ANSWER_IGNORE: &str = "Answer Ignore for the servers that lack a share\n\
-    To script this, put these commands in a file by themselves, and pass --on-refusal ignore --on-error continue";
-
-/// Only a user who has a key on a server can approve there, so an approval in global mode fails if the shares differ.
-const APPROVE_SEPARATELY: &str =
-    "Before each command, get its approval in server mode, on the servers that have its shares";
 
 /// Returns the reason why the failed command's key cannot be shared with the users that the command names, or
 /// unshared from them. The first of `servers` is asked about the key and the users. Returns `None` for other commands,
@@ -36,7 +30,7 @@ pub(super) fn diagnose(
     let handle = failed.key?;
     let server = *servers.first()?;
     let attributes = session.reply(server, ReadAttributes { handle })?;
-    let KeyDescription { owner, m_value, .. } = session.reply(server, DescribeKey { handle })?;
+    let KeyDescription { owner, .. } = session.reply(server, DescribeKey { handle })?;
     let users = session.reply(server, ListUsers)?;
     let recipients: Vec<_> =
         failed.user_refs.iter().map(|user| user.clone().or_of_type(UserType::Cu)).collect();
@@ -49,7 +43,7 @@ pub(super) fn diagnose(
     } else if let Some(user) = recipients.iter().find(|user| user.id_in(&users) == owner) {
         format!("User {user} owns key {handle}; name only other CUs")
     } else if failed.is_unshare {
-        explain_unshare(session, handle, m_value, &recipients)?
+        explain_unshare(session, handle, &recipients)?
     } else if let Some(user) = recipients.iter().find(|user| !is_crypto_user(user)) {
         // A user whom this server lacks may exist on another server, and can then be copied from there.
         let is_missing = user.find(&users).is_none();
@@ -91,13 +85,8 @@ pub(super) fn for_needed_user(
 }
 
 /// An HSM refuses a whole unshare if one of the users has no share there. This says which servers do share the key
-/// with each user, and gives the commands that end those shares.
-fn explain_unshare(
-    session: &mut Session<'_>,
-    handle: KeyHandle,
-    m_value: u8,
-    users: &[UserRef],
-) -> Option<String> {
+/// with each user, and gives the command that ends those shares.
+fn explain_unshare(session: &mut Session<'_>, handle: KeyHandle, users: &[UserRef]) -> Option<String> {
     let scope = session.scope();
     let lists = UserLists(session.replies_without_fault_count(&scope, ListUsers));
     let shares = shares_on(session, &scope, handle);
@@ -108,8 +97,8 @@ fn explain_unshare(
     let lacks_key = |number: usize| {
         session.tally.latest_failure(number) == Some(&ServerError::Refused(Refusal::InvalidHandle))
     };
-    let (answered, unknown): (Vec<usize>, Vec<usize>) =
-        scope.iter().partition(|number| with_key.contains(number) || lacks_key(**number));
+    let unknown: Vec<usize> =
+        scope.iter().copied().filter(|number| !with_key.contains(number) && !lacks_key(*number)).collect();
     let is_everywhere = with_key == session.cluster.server_numbers();
     let where_checked = if is_everywhere { "any server".to_owned() } else { format_servers(&with_key) };
     let holders = holders(&shares);
@@ -150,40 +139,10 @@ fn explain_unshare(
         lines.push(format!("The key may be shared on {servers}, which could not be asked"));
     }
     if !named_holders.is_empty() {
-        lines.push(advise_unshare(handle, m_value, &named_holders, &answered));
+        let names = Vec::from_iter(named_holders.iter().map(|holder| holder.name.to_string())).join(",");
+        lines.push(format!("To end each share wherever it exists: shareKey {handle} {names} 0 -ifShared"));
     }
     Some(lines.join("\n"))
-}
-
-/// Returns the commands that end the shares of `holders`. `answered` are the servers that have told their shares.
-///
-/// The commands run in the current mode. The same command in the server mode of two HSMs would be two concurrent
-/// changes, after which replication withdraws any other share that only one of those HSMs has.
-fn advise_unshare(handle: KeyHandle, m_value: u8, holders: &[&Holder], answered: &[usize]) -> String {
-    let has_quorum = m_value > 1;
-    let groups = names_with_same_servers(holders);
-    let commands = groups.iter().map(|names| format!("shareKey {handle} {} 0", names.join(",")));
-    let steps = Vec::from_iter(commands).join(", then ");
-
-    let mut lines = vec![format!("A server refuses to end a share that it lacks, so enter: {steps}")];
-    let needs_ignore = holders.iter().any(|holder| holder.servers != answered);
-    if needs_ignore {
-        if has_quorum {
-            lines.push(APPROVE_SEPARATELY.to_owned());
-        }
-        lines.push(ANSWER_IGNORE.to_owned());
-    }
-    lines.join("\n")
-}
-
-/// Returns one group of names for all users whose shares are on the same servers. If bob's share is on servers 0 and 1,
-/// and carol's on server 0, the groups are `carol` and `bob`. So one command ends a user's share on all servers.
-fn names_with_same_servers(holders: &[&Holder]) -> Vec<Vec<String>> {
-    let mut groups: BTreeMap<&[usize], Vec<String>> = BTreeMap::new();
-    for Holder { name, servers } in holders {
-        groups.entry(servers).or_default().push(name.to_string());
-    }
-    groups.into_values().collect()
 }
 
 /// A user with whom a key is shared.

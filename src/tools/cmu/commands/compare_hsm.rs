@@ -13,7 +13,8 @@ use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
 use crate::tools::cmu::compare::{
     self, CopyPlan, Difference, Inventories, Items, Labels, Name, NotCompared, Selection, Skipped,
-    fetch_inventories, find_differences, format_differences, format_for_screen, format_servers, plan_copies,
+    copies_of_newer_credentials, fetch_inventories, find_differences, format_differences, format_for_screen,
+    format_servers, plan_copies,
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::session::no_such_server;
@@ -45,8 +46,9 @@ With a source server, the command also prints the commands that make the other s
 needs manual repair. These commands delete nothing. With an output file, they are written to that file. Run them
 after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
 
-The HSMs of one cluster replicate keys and certificates automatically. A key that they cannot merge is marked until
-you repair it with syncKey or syncHSM. For different keys with one handle, see the manual's recovery.md.
+The HSMs of one cluster replicate keys and certificates automatically. For different keys with one handle, see the
+manual's recovery.md. If credentials differ, the newer ones are marked, and the commands copy those within the
+source's cluster.
 
 Credentials are compared by keyed hashes, whose key never leaves the HSMs, so they cannot be used to guess
 passwords. Only HSMs of the same clone family share that key and can be compared. A password that was hashed with
@@ -108,14 +110,15 @@ impl Action for CompareHsm {
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
-            let full_plan = plan_text(source, &plans, "");
+            let newer = newer_credentials(session, &inventories, source);
+            let full_plan = plan_text(source, &plans, &newer, "");
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
             hints.extend(self.unintended_file_hint(source));
             let text = match self.file {
                 // The file is meant to be run, so its remarks become comments.
-                Some(file) => file.write(&plan_text(source, &plans, "# "))?,
-                None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans)),
+                Some(file) => file.write(&plan_text(source, &plans, &newer, "# "))?,
+                None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans, &newer)),
                 None => format!("\n{full_plan}"),
             };
             session.console.list(&text);
@@ -322,25 +325,47 @@ fn plan_copies_from(
     Ok(planned.collect())
 }
 
+/// Returns the command lines that copy the credentials which the source has missed.
+fn newer_credentials(session: &mut Session<'_>, inventories: &Inventories, source: usize) -> Vec<String> {
+    let own_cluster =
+        session.clusters().into_iter().find(|cluster| cluster.contains(&source)).unwrap_or_default();
+    let copies = |from| copies_of_newer_credentials(&inventories.compared, from, &own_cluster);
+    let lines = inventories.of(source).map(copies).unwrap_or_default();
+    if !lines.is_empty() {
+        session.tally.add_json_field("newer_credentials", || json!(lines));
+    }
+    lines
+}
+
+fn newer_text(source: usize, lines: &[String], remark_prefix: &str) -> String {
+    if lines.is_empty() {
+        return String::new();
+    }
+    format!(
+        "{remark_prefix}To copy the newer credentials, which server {source} has missed:\n{}\n",
+        lines.join("\n")
+    )
+}
+
 /// Like [`plan_text`], but for a screen that is too small for the plan. One `syncHSM all` replaces the commands that
 /// copy single users and keys.
-fn condensed_plan(source: usize, plans: &[CopyPlan]) -> String {
-    let skipped = skipped_lines(plans, "", Items::brief);
-    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{skipped}")
+fn condensed_plan(source: usize, plans: &[CopyPlan], newer: &[String]) -> String {
+    let rest = newer_text(source, newer, "") + &skipped_lines(plans, "", Items::brief);
+    format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{rest}")
 }
 
 /// Formats the commands to run. Each line that is not a command begins with `remark_prefix`.
-fn plan_text(source: usize, plans: &[CopyPlan], remark_prefix: &str) -> String {
+fn plan_text(source: usize, plans: &[CopyPlan], newer: &[String], remark_prefix: &str) -> String {
     let mut text = format!(
         "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
     );
     let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
-    if lines.is_empty() {
-        text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
-    } else {
+    if !lines.is_empty() {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
+    } else if newer.is_empty() {
+        text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
     }
-    text + &skipped_lines(plans, remark_prefix, Items::text)
+    text + &newer_text(source, newer, remark_prefix) + &skipped_lines(plans, remark_prefix, Items::text)
 }
 
 /// Formats the lines about objects that need manual repair.

@@ -1,18 +1,21 @@
 //! The `shareKey` command.
 
+use crate::tools::cmu::advice::sharing::shares_on;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::arguments::{KEY_HANDLE, SHARING};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::fan_out::share::Share;
 use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
-use crate::tools::grammar::{Argument, Kind, Permission};
-use protocol::key::{self, Sharing};
+use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
+use client::cluster::{ServerError, ServerResult};
+use protocol::Refusal;
+use protocol::key::{self, DescribeKey, Sharing};
 use protocol::quorum::ListTokens;
 
 pub(super) static COMMAND: Command = Command {
     name: "shareKey",
-    arguments: &[KEY_HANDLE, USERS, SHARING],
+    arguments: &[KEY_HANDLE, USERS, SHARING, IF_SHARED],
     summary: "Share a key with other users, or stop sharing it",
     description: "\
 Shares one of your keys with other CUs (1), or stops sharing it (0), on every server, or in server mode on the
@@ -20,18 +23,31 @@ selected one. Nothing is changed unless every server accepts the change. Give th
 commas; listUsers shows them.
 
 Those users can use the key, but cannot change, share or delete it. Public keys need no sharing, because every user
-can use them.",
+can use them.
+
+A server refuses to end a share that it lacks. With -ifShared after the 0, each share ends on the servers that have
+it, and the command does not prompt for confirmation.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
         let users = UserRef::parse_list(args, &USERS)?;
         let sharing = if args.boolean(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
-        Ok(Box::new(Share { handle, users, sharing }))
+        let share = Share { handle, users, sharing };
+        match (args.has(&IF_SHARED), sharing) {
+            (false, _) => Ok(Box::new(share)),
+            (true, Sharing::Unshare) => Ok(Box::new(UnshareIfShared(share))),
+            (true, Sharing::Share) => Err(UsageError::Invalid { word: "1".to_owned(), expected: "0, which -ifShared needs" }),
+        }
     },
 };
 
 const USERS: Argument = Argument::word("user-ids", Kind::UserIds);
+
+const IF_SHARED: Argument = Argument::switch("-ifShared").overriding();
+
+/// An unshare that leaves out each server and each user without the share.
+struct UnshareIfShared(Share);
 
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
@@ -57,5 +73,38 @@ impl Action for Share {
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         check.confirm()
+    }
+}
+
+impl Action for UnshareIfShared {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let Self(share @ Share { handle, .. }) = *self;
+        let scope = session.scope();
+        session.reconnect(&scope);
+        let checked = share.check_users(session)?;
+        let shares = shares_on(session, &scope, handle);
+        let described = session
+            .without_fault_count(async |cluster| cluster.read(&scope, DescribeKey { handle }).await)?;
+        // If no server has the key, all are asked, so that their refusals are shown.
+        let is_done = |(number, described): &(usize, ServerResult<_>)| match shares.get(number) {
+            Some(holders) => share.operation_among(holders).users.is_empty(),
+            None => !shares.is_empty() && *described == Err(ServerError::Refused(Refusal::InvalidHandle)),
+        };
+        let skipped =
+            scope.iter().copied().zip(described).filter(is_done).map(|(number, _)| number).collect();
+        if skipped == scope {
+            session.console.print(&format!("Key {handle} is not shared with these users\n"));
+            return Ok(());
+        }
+        let change = Change {
+            share: Some(checked),
+            skipped,
+            ..Change::new(COMMAND.name, share.command_line(), "getKeyInfo")
+        };
+        // As for a share by name, the probe settles which servers take part.
+        change.run_after_probe(session, ListTokens, |session, servers| {
+            UserLists(Vec::from_iter(shares_on(session, servers, handle)))
+                .request(|holders| share.operation_among(holders))
+        })
     }
 }

@@ -42,8 +42,8 @@ these servers. A CO can copy users and keys; a CU only their own keys.
 
 The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
 and prompts for confirmation. Users are copied before their keys, by the rules of syncUser and syncKey. Nothing is
-deleted, and a key is never replaced by a different key with the same handle. Objects that are already identical are
-skipped, so the command can be interrupted and run again.
+deleted, no key is replaced by a different key with the same handle, and no user's credentials are replaced by older
+ones. Objects that are already identical are skipped, so the command can be interrupted and run again.
 
 Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
 additional users and keys on it do not count.",

@@ -24,7 +24,8 @@ Copies a user, given by ID or name, from the selected server to another one. The
 transferred encrypted. The user's ID on the destination may differ. A CO must be logged in on both servers.
 
 If the user already exists there with different credentials, the command prompts before replacing them, and the user
-keeps their ID and keys. This fails while the user is logged in there.",
+keeps their ID and keys. It says so if those credentials are the newer ones. This fails while the user is logged in
+there.",
     example: "syncUser 3 1",
     permission: Some(Permission::of::<InsertUser>()),
     build: |args| {

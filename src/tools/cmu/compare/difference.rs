@@ -4,6 +4,7 @@
 //! same, the result is a line such as `Key 7: servers 0,1: owner alice; server 2: owner bob`. For values such as
 //! passwords, the HSMs reveal only fingerprints, which are keyed hashes. The output has [`Letters`] in their place.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
@@ -12,7 +13,8 @@ use super::inventory::{Inventory, Name};
 use super::labels::Labels;
 use super::plan::Items;
 use super::ranges::format_ranges;
-use protocol::compare::{Fingerprint, KeyFingerprint, UserFingerprint};
+use crate::tools::advice::{has_newer_credentials, has_same_credentials};
+use protocol::compare::{Fingerprint, KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::KeyHandle;
 
 /// A user or a key that is not the same on all servers.
@@ -20,8 +22,8 @@ pub(in crate::tools::cmu) struct Difference {
     subject: Subject,
     /// Each distinct state with the servers that have it, ordered by the first server of each group.
     groups: Vec<(Vec<usize>, State)>,
-    /// The remark for a key whose versions the HSMs' replication cannot merge, so that it needs manual repair.
-    repair_remark: Option<&'static str>,
+    /// Whether two members of one cluster have different keys under the handle, which replication cannot repair.
+    is_unordered: bool,
 }
 
 enum Subject {
@@ -39,11 +41,8 @@ struct Aspect {
     text: String,
 }
 
-/// The remark for versions of one key that replication cannot merge.
-const UNORDERED: &str = "changed on both sides of a network partition: repair it with syncKey or syncHSM";
-
 /// The remark for two different keys that have the same handle. It suggests no command, because `syncKey` overwrites
-/// neither key, and `deleteKey` would delete both.
+/// neither key, and `deleteKey` refuses to choose.
 const COLLISION: &str = "different keys with one handle: the manual's recovery.md has the repair";
 
 /// The properties of a user or key on one server. A new state has the aspect `present`, followed by all properties if
@@ -85,6 +84,7 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     }
 
     let mut letters = Letters::default();
+    let newest = newest_credentials(all, name).map(|(_, details)| details);
     // If the servers have hashed the password with different parameters, even equal passwords look different.
     let hash_parameters = users.iter().flatten().filter_map(|user| Some(user.details.as_ref()?.method));
     let is_comparable = hash_parameters.collect::<BTreeSet<_>>().len() < 2;
@@ -111,6 +111,10 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
 
             let text = if details.second_factor { "2FA" } else { "no 2FA" };
             state.push(aspect("second_factor", json!(details.second_factor), text.to_owned()));
+            if let Some(newest) = newest {
+                let is_newer = has_same_credentials(details, newest);
+                state.push(aspect("newer", json!(is_newer), if is_newer { "newer" } else { "" }.to_owned()));
+            }
             let text = if details.locked { "locked" } else { "not locked" };
             state.push(aspect("locked", json!(details.locked), text.to_owned()));
         }
@@ -119,6 +123,19 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
 
     let states = states.collect();
     group_by_state(Subject::User(name.clone()), all, states)
+}
+
+/// Returns the server on which a user's credentials were set last, if they differ between servers, and that is known.
+pub(in crate::tools::cmu) fn newest_credentials<'a>(
+    all: &[&'a Inventory],
+    name: &Name,
+) -> Option<(&'a Inventory, &'a UserDetails)> {
+    let copies = || all.iter().filter_map(|inventory| Some((*inventory, inventory.details(name)?)));
+    let (inventory, newest) = copies().min_by_key(|(_, details)| Reverse(details.stamp))?;
+    let mut others = copies().filter(|(_, details)| !has_same_credentials(details, newest)).peekable();
+    let is_known =
+        others.peek().is_some() && others.all(|(_, details)| has_newer_credentials(newest, details));
+    is_known.then_some((inventory, newest))
 }
 
 /// Returns whether a key is identical on all servers. This is the fast path for most keys. The three slices
@@ -180,9 +197,8 @@ fn key_difference(
     }
 
     let is_unordered = all.iter().any(|inventory| inventory.unordered.contains(&handle));
-    let repair_remark = is_unordered.then_some(if is_collision { COLLISION } else { UNORDERED });
     group_by_state(Subject::Key(handle), all, states)
-        .map(|difference| Difference { repair_remark, ..difference })
+        .map(|difference| Difference { is_unordered, ..difference })
 }
 
 fn key_state(inventory: &Inventory, key: &KeyFingerprint, letters: &mut Letters) -> State {
@@ -257,7 +273,7 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
             None => groups.push((vec![inventory.number], state)),
         }
     }
-    (groups.len() > 1).then_some(Difference { subject, groups, repair_remark: None })
+    (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
 }
 
 /// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
@@ -301,7 +317,7 @@ impl Difference {
             format!("{}: {}", format_servers(numbers), words.join(", "))
         };
         let groups = self.groups.iter().map(group).collect::<Vec<_>>().join("; ");
-        if let Some(remark) = self.repair_remark { format!("{groups} ({remark})") } else { groups }
+        if self.is_unordered { format!("{groups} ({COLLISION})") } else { groups }
     }
 
     /// Returns the difference as a JSON object.
@@ -318,7 +334,7 @@ impl Difference {
             Subject::User(name) => {
                 json!({ "user": name.value(), "states": states })
             }
-            Subject::Key(handle) if self.repair_remark.is_some() => {
+            Subject::Key(handle) if self.is_unordered => {
                 json!({ "key_handle": handle.0, "states": states, "unordered": true })
             }
             Subject::Key(handle) => json!({ "key_handle": handle.0, "states": states }),

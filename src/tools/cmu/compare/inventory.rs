@@ -80,7 +80,7 @@ pub(in crate::tools::cmu) struct Inventory {
     /// All users except the built-in appliance user (AU), which is specific to each HSM.
     pub(in crate::tools::cmu) users: BTreeMap<Name, UserFingerprint>,
     pub(in crate::tools::cmu) keys: KeyPages,
-    /// The keys that replication cannot merge with their version on another HSM of this cluster.
+    /// The handles under which another HSM of this cluster has a different key.
     pub(super) unordered: BTreeSet<KeyHandle>,
     /// The name of each user, including the AU. Keys refer to their users by ID, so each key needs several lookups.
     names: HashMap<UserId, Name>,

@@ -11,6 +11,7 @@ mod difference;
 mod gather;
 mod inventory;
 mod labels;
+mod newer_users;
 pub(super) mod others;
 mod plan;
 mod preview;
@@ -27,6 +28,7 @@ pub(super) use difference::{Difference, find_differences, format_differences, fo
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
 pub(super) use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
+pub(super) use newer_users::copies_of_newer_credentials;
 pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copies};
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;

@@ -120,7 +120,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     /// the scope. Fails if the change is restricted.
     fn start(&mut self) -> Result<Vec<usize>, Stop> {
         self.session.check_restrictions()?;
-        let scope = self.session.scope();
+        let mut scope = self.session.scope();
+        scope.retain(|number| !self.change.skipped.contains(number));
         self.session.reconnect(&scope);
 
         // If the operator has forgotten to log in, all servers normally reject the dry run, and `dry_run` then shows

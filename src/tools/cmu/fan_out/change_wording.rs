@@ -31,6 +31,8 @@ pub(in crate::tools::cmu) struct Change {
     pub(in crate::tools::cmu) new_user: Option<NewUser>,
     /// The users of `shareKey`, whose IDs must be checked on each server before it commits.
     pub(in crate::tools::cmu) share: Option<CheckedShare>,
+    /// The servers that are known not to need the change, and are not asked.
+    pub(in crate::tools::cmu) skipped: Vec<usize>,
 }
 
 /// The errors that mean a server already has the change.
@@ -77,6 +79,7 @@ impl Change {
             already_done: None,
             new_user: None,
             share: None,
+            skipped: Vec::new(),
         }
     }
 

@@ -7,12 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::members::{format_address, session_config};
 use crate::tools::advice::{Passwords, has_same_credentials};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::compare::{Name, format_servers, users_of_each};
 use crate::tools::cmu::transfer::route::CopyRoute;
+use crate::tools::sdk3::format_address;
 use client::cluster::{Dial, Peers, authenticated_users, authenticated_users_uncounted, peers};
 use protocol::compare::UserDetails;
 use protocol::masked::InsertOutcome;
@@ -52,7 +52,7 @@ pub(in crate::tools::cmu) fn warn_after_sync_user(
     }
 
     // The other HSMs of the destination's cluster are either `listed` in the configuration, or `unlisted`.
-    let config = session_config(session);
+    let config = session.cluster.addresses();
     let Peers { mut listed, unlisted } =
         session.watched(async |cluster| peers(cluster, &config, route.destination).await);
     listed.retain(|number| *number != route.source);

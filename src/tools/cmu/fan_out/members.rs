@@ -4,16 +4,15 @@
 //! that lacks a key's owner never receives the key. A command can therefore succeed on every configured server and
 //! still leave a cluster half synchronized.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::json;
 
 use crate::tools::cmu::Session;
-use client::cluster::{Server, UnlistedMembers, all_unlisted, missed_by_commit};
-use files::config::{Config, ServerConfig};
+use crate::tools::sdk3::format_address;
+use client::cluster::{UnlistedMembers, all_unlisted, missed_by_commit};
+use files::config::Config;
 use protocol::device::Member;
-use protocol::message::PORT;
 
 impl Session<'_> {
     /// Returns the members that the configuration lacks at startup, for the caller to warn of.
@@ -30,7 +29,7 @@ pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, do
         return;
     }
 
-    let config = session.config.clone().unwrap_or_else(|| session_config(session));
+    let config = session.config.clone().unwrap_or_else(|| session.cluster.addresses());
     let missed = session.wait(async |cluster, _| missed_by_commit(cluster, &config, done).await);
     for (source, member) in &missed {
         session.tally.note_missed_member(format!(
@@ -57,7 +56,7 @@ pub(in crate::tools::cmu) fn warn_of_unlisted(session: &mut Session<'_>, verdict
     if !session.wants_diagnostics() {
         return;
     }
-    let config = session_config(session);
+    let config = session.cluster.addresses();
     let unlisted = session.watched(async |cluster| all_unlisted(cluster, &config).await);
     let unlisted = with_unique_names(session, unlisted);
     for cluster in &unlisted {
@@ -95,20 +94,4 @@ fn with_unique_names(session: &Session<'_>, mut unlisted: Vec<UnlistedMembers>) 
         }
     }
     unlisted
-}
-
-/// Returns a configuration with the addresses of the session's servers. Unlike the configuration file, it has no
-/// disabled entries.
-pub(super) fn session_config(session: &Session<'_>) -> Config {
-    let dials = session.cluster.servers().iter().map(Server::dial);
-    Config::of(dials.map(|dial| address_entry(&dial.hostname, dial.port)))
-}
-
-/// Returns a configuration entry that has only an address, and no path of a CA certificate.
-fn address_entry(hostname: &str, port: u16) -> ServerConfig {
-    ServerConfig::new(hostname, port, Path::new(""))
-}
-
-pub(super) fn format_address(hostname: &str, port: u16) -> String {
-    if port == PORT { hostname.to_owned() } else { format!("{hostname}:{port}") }
 }

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::members::{format_address, session_config};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::format_servers;
+use crate::tools::sdk3::format_address;
 use client::cluster::{Peers, Server, peers};
 
 /// The widest line of the note, in columns. A line with a longer list of servers gets a shorter wording.
@@ -41,7 +41,7 @@ pub(in crate::tools::cmu) fn note_after_copy(
     if !session.wants_diagnostics() || session.replication_notes.noted_servers.contains(&destination) {
         return;
     }
-    let config = session_config(session);
+    let config = session.cluster.addresses();
     let Peers { mut listed, unlisted } =
         session.without_fault_count(async |cluster| peers(cluster, &config, destination).await);
     // If the request has failed, the lists are empty, which must not be remembered as a cluster of one HSM.

@@ -52,6 +52,12 @@ impl Share {
         ShareKey { handle: self.handle, users, sharing: self.sharing }
     }
 
+    /// Like [`operation`](Self::operation), but leaves out the users who are not among `holders`.
+    pub(in crate::tools::cmu) fn operation_among(&self, holders: &[UserRow]) -> ShareKey {
+        let users = self.crypto_users().filter_map(|user| Some(user.find(holders)?.id)).collect();
+        ShareKey { handle: self.handle, users, sharing: self.sharing }
+    }
+
     pub(in crate::tools::cmu) fn command_line(&self) -> String {
         let users: Vec<_> = self.users.iter().map(ToString::to_string).collect();
         format!("shareKey {} {} {}", self.handle, users.join(","), u8::from(self.sharing == Sharing::Share))

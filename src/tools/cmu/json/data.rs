@@ -17,6 +17,7 @@ use protocol::masked::{InsertOutcome, MaskedObject, Rows};
 use protocol::mutual_tls::{MutualTls, TrustAnchor};
 use protocol::quorum::{Service, Token, TokenInfo, TokenRow};
 use protocol::random::RandomBytes;
+use protocol::right::Right;
 use protocol::search::KeyRef;
 use protocol::second_factor::Digest;
 use protocol::session::Ticket;
@@ -252,6 +253,12 @@ impl Data for MutualTls {
 impl Data for u8 {
     fn data(&self) -> Value {
         json!({ "m": self })
+    }
+}
+
+impl Data for Vec<Right> {
+    fn data(&self) -> Value {
+        json!({ "rights": Vec::from_iter(self.iter().map(ToString::to_string)) })
     }
 }
 

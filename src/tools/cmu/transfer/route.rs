@@ -244,12 +244,19 @@ impl CopyRoute {
         differences: &[Difference],
     ) -> Result<(), Stop> {
         let server = session.server(self.destination).map(ToString::to_string).unwrap_or_default();
-        let differences: Vec<&str> =
-            differences.iter().map(|difference| describe_difference(*difference)).collect();
-        session.console.print(&format!(
-            "{name} is already on {server} with different {}, which would be replaced\n\n",
-            differences.join(" and ")
-        ));
+        let words: Vec<&str> =
+            differences.iter().filter_map(|difference| describe_difference(*difference)).collect();
+        let mut text = format!(
+            "{name} is already on {server} with different {}, which would be replaced\n",
+            words.join(" and ")
+        );
+        if differences.contains(&Difference::NewerCredentials) {
+            let Self { source, destination } = self;
+            text.push_str(&format!(
+                "The credentials on server {destination} are newer than those on server {source}\n"
+            ));
+        }
+        session.console.print(&format!("{text}\n"));
         confirm_without_banner(session)
     }
 }
@@ -276,13 +283,14 @@ fn not_sent<R>() -> ServerResult<R> {
     Err(ServerError::NotReached("request not sent".to_owned()))
 }
 
-fn describe_difference(difference: Difference) -> &'static str {
-    match difference {
+fn describe_difference(difference: Difference) -> Option<&'static str> {
+    Some(match difference {
         Difference::Password => "credentials",
         Difference::Owner => "owner",
         Difference::Sharing => "sharing",
         Difference::Attributes => "attributes",
         Difference::MValue => "quorum",
         Difference::QuorumKey => "quorum key",
-    }
+        Difference::NewerCredentials => return None,
+    })
 }

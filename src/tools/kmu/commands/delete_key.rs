@@ -2,8 +2,10 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
-use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::sdk3::format_address;
+use client::cluster::missed_by_commit;
 use client::keys::{self, DeleteError};
 use protocol::Refusal;
 use protocol::key::{self, KeyHandle};
@@ -31,7 +33,8 @@ impl Action for DeleteKey {
         match session.watched(async |cluster| keys::delete(cluster, handle).await) {
             Ok(responses) => {
                 let node_states = states(&responses);
-                session.build.finish("DeleteKey", Code::of_all(&node_states), &node_states)
+                let text = session.build.finish("DeleteKey", Code::of_all(&node_states), &node_states)?;
+                fail_if_members_were_missed(session, handle, text)
             }
             // The request could not be prepared, so it was sent to no HSM.
             Err(DeleteError::Unaskable(error)) => {
@@ -55,4 +58,23 @@ impl Action for DeleteKey {
             }
         }
     }
+}
+
+/// Fails if the cluster has members that the configuration lacks. They serve the key until they next replicate.
+fn fail_if_members_were_missed(session: &mut Session<'_>, handle: KeyHandle, text: String) -> CommandOutput {
+    let config = session.cluster.addresses();
+    let nodes = session.node_numbers();
+    let missed = session.watched(async |cluster| missed_by_commit(cluster, &config, &nodes).await);
+    if missed.is_empty() {
+        return Ok(text);
+    }
+    let addresses =
+        Vec::from_iter(missed.iter().map(|(_, member)| format_address(&member.hostname, member.port)));
+    session.print(&text);
+    session.console.hint(
+        "Those HSMs have the key until they replicate. To delete it now, list them in the configuration.",
+    );
+    let reason =
+        format!("key {handle} was not deleted on {}, which the configuration lacks", addresses.join(", "));
+    Err(Stop::Reported { text: format!("\tError: {reason}\n"), reason })
 }

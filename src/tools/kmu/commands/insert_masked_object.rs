@@ -10,17 +10,20 @@ use crate::tools::kmu::create::{Conditions, KeyReport, create};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::tools::kmu::{Action, Command, Session};
-use crate::tools::outcome::Origin;
-use client::dispatch::logged_in_first;
+use crate::tools::outcome::{Effect, Origin};
+use client::dispatch::{logged_in_first, send_to_first};
 use client::keys::Placement;
+use protocol::Refusal;
 use protocol::key::KeyHandle;
-use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
+use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, ListLeftOut, MaskedObject, OnConflict};
 
 pub(super) static COMMAND: Command = Command {
     name: "insertMaskedObject",
     arguments: &[FILE, MINIMUM, TIMEOUT],
     summary: "Inserts a masked object",
-    description: "Inserts a masked key from this clone family as a separate key with a new handle.",
+    description: "\
+Inserts a masked key from this clone family as a separate key with a new handle. The new key gets no share or
+permission that has since been withdrawn from its original, and no share of a deleted or missing user.",
     example: "insertMaskedObject -f maskedObj",
     permission: Some(Permission::of::<InsertKey>()),
     build: |args| {
@@ -49,12 +52,46 @@ impl Action for InsertMaskedObject {
         };
         // The key is copied to all HSMs, and is deleted again if it reaches fewer than the minimum.
         let reach = Placement::AllHsms(self.minimum.on(session));
-        let insert = InsertKey { object, place: HandleChoice::NewHandle, existing: OnConflict::Compare };
+        let insert = InsertKey {
+            object: object.clone(),
+            place: HandleChoice::NewHandle,
+            existing: OnConflict::Compare,
+        };
         let candidates = logged_in_first(&session.cluster);
         let conditions = Conditions { reach, attested: None };
         let report = KeyReport { call: "InsertMaskedObject", details };
-        create(session, &candidates, insert, new_handle, &conditions, report)
+        // The list is read first, because the key's quorum may need the users that it names.
+        let left_out = left_out(session, &candidates, object);
+        let output = create(session, &candidates, insert, new_handle, &conditions, report);
+        let is_created = session.result.effects.iter().any(|effect| matches!(effect, Effect::KeyCreated(_)));
+        match (&session.refused, left_out) {
+            (Some((Refusal::KeyQuorumNeedsUser, _)), Some(rights)) => {
+                let cause = format!(
+                    "The key would lack {rights}, because of withdrawals or missing users. To restore it with its \
+                     shares, copy it from a clone with syncKey in cloudhsm_mgmt_util."
+                );
+                output.map_err(|stop| stop.with_cause(session, Some(cause)))
+            }
+            (_, Some(rights)) if is_created => {
+                session
+                    .console
+                    .warn(&format!("The new key lacks {rights}, because of withdrawals or missing users."));
+                output
+            }
+            _ => output,
+        }
     }
+}
+
+/// Names the rights that the first of these nodes to respond would not give to the new key, if there are any.
+fn left_out(session: &mut Session<'_>, nodes: &[usize], object: MaskedObject) -> Option<String> {
+    let list = ListLeftOut { object };
+    let (_, rights) = session
+        .watched(async |cluster| {
+            cluster.uncounted(async |cluster| send_to_first(cluster, nodes, list).await).await
+        })
+        .ok()?;
+    (!rights.is_empty()).then(|| Vec::from_iter(rights.iter().map(ToString::to_string)).join(", "))
 }
 
 fn new_handle(inserted: &InsertOutcome<KeyHandle>) -> Vec<KeyHandle> {

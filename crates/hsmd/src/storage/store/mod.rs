@@ -9,7 +9,7 @@
 //! * `pruned`: the sequence number and hash of the last audit record that was pruned (deleted after an export), if any.
 //!
 //! Replaying the history on top of the newest snapshot gives the HSM. Each value is a format byte followed by
-//! postcard. [`Event::read_stored`] and [`Hsm::read_snapshot`] decode the first two tables, and [`audit`] the
+//! postcard. [`hsm::Replay`] decodes the first two tables, and [`audit`] the
 //! others.
 
 pub mod audit;
@@ -49,6 +49,8 @@ pub struct Store {
     since_snapshot: u64,
     /// How many of those decisions have deleted a user.
     user_deletions: usize,
+    /// Whether the snapshot or one of those decisions is of an earlier release, and is converted at every start.
+    is_migrated: bool,
 }
 
 /// How commits are written.
@@ -99,8 +101,8 @@ const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd 
 /// The number of decisions between snapshots. Replaying this many at startup usually takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
 
-/// The number of deletions of users that make a snapshot due early. Each deletion visits every key that has ever
-/// changed, and so can take longer to replay than thousands of other decisions.
+/// The number of deletions of users that make a snapshot due early. Each deletion visits every key,
+/// and so can take longer to replay than thousands of other decisions.
 const MAX_USER_DELETIONS: usize = 8;
 
 /// The free bytes that a snapshot needs if it only serves to speed up the next start. This is several times the
@@ -146,7 +148,8 @@ impl Store {
     ///
     /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
-        let is_due_early = self.user_deletions >= MAX_USER_DELETIONS && self.has_ample_space();
+        let is_due_early =
+            (self.is_migrated || self.user_deletions >= MAX_USER_DELETIONS) && self.has_ample_space();
         if self.since_snapshot < SNAPSHOT_EVERY && !is_due_early {
             return Ok(());
         }
@@ -166,6 +169,7 @@ impl Store {
         self.finish_write(transaction)?;
         self.since_snapshot = 0;
         self.user_deletions = 0;
+        self.is_migrated = false;
         Ok(())
     }
 

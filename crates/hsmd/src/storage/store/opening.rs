@@ -23,7 +23,7 @@ use super::quiet_panics::catch_quietly;
 use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
 use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletes_user, deletion, failed};
 use crate::storage::disk;
-use hsm::{Event, Hsm, StoredFormatError};
+use hsm::{Event, Hsm, Replay, StoredFormatError};
 
 /// The size of redb's page cache, in bytes. Its default is 1 GiB, for each HSM.
 const CACHE_SIZE: usize = 16 * 1024 * 1024;
@@ -182,8 +182,10 @@ impl Store {
             Some(path) => Journal::migrate(path, &transaction)?,
             None => None,
         };
-        let (last_in_snapshot, mut hsm) = newest_snapshot(&transaction)?;
-        let (last, user_deletions) = replay(&transaction, last_in_snapshot, &mut hsm)?;
+        let (last_in_snapshot, mut rebuilt) = newest_snapshot(&transaction)?;
+        let (last, user_deletions) = replay(&transaction, last_in_snapshot, &mut rebuilt)?;
+        let is_migrated = rebuilt.is_migrated();
+        let hsm = rebuilt.finish();
         if let Some(journal) = journal {
             journal.verify(&transaction, &hsm)?;
             transaction.commit().map_err(failed)?;
@@ -192,26 +194,41 @@ impl Store {
         }
         let path = path.map(Path::to_owned);
         let since_snapshot = last.saturating_sub(last_in_snapshot);
-        Ok((Self { database, mode, path, watched_file: None, last, since_snapshot, user_deletions }, hsm))
+        Ok((
+            Self {
+                database,
+                mode,
+                path,
+                watched_file: None,
+                last,
+                since_snapshot,
+                user_deletions,
+                is_migrated,
+            },
+            hsm,
+        ))
     }
 }
 
 /// Returns the newest snapshot, and the number of the last decision that it includes. Without a snapshot, returns 0 and
 /// an empty HSM.
-fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Hsm), StoreError> {
+fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Replay), StoreError> {
     let snapshots = tables.open_table(SNAPSHOTS).map_err(failed)?;
-    let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Hsm::default())) };
-    Ok((number.value(), Hsm::read_snapshot(value.value()).map_err(decode_error(number.value()))?))
+    let Some((number, value)) = snapshots.last().map_err(failed)? else { return Ok((0, Replay::default())) };
+    Ok((number.value(), Replay::from_snapshot(value.value()).map_err(decode_error(number.value()))?))
 }
 
 /// Applies the decisions after `last`. Returns the number of the last one applied, and how many have deleted a user.
-fn replay(tables: &WriteTransaction, mut last: u64, hsm: &mut Hsm) -> Result<(u64, usize), StoreError> {
+fn replay(
+    tables: &WriteTransaction,
+    mut last: u64,
+    rebuilt: &mut Replay,
+) -> Result<(u64, usize), StoreError> {
     let mut user_deletions = 0;
     for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
         let (number, events) = row.map_err(failed)?;
         last = number.value();
-        let events = Event::read_stored(events.value()).map_err(decode_error(last))?;
-        hsm.apply_all(&events);
+        let events = rebuilt.apply(events.value()).map_err(decode_error(last))?;
         user_deletions += usize::from(deletes_user(&events));
     }
     Ok((last, user_deletions))

@@ -8,7 +8,7 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use super::inventory::{Inventory, Name};
-use crate::tools::advice::{has_same_credentials, stays_locked};
+use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::{KeyHandle, MAX_KEYS};
 use protocol::masked::OnConflict;
@@ -152,6 +152,10 @@ impl Planner<'_> {
             if has_same_credentials(source_details, destination_details) {
                 return Ok(None);
             }
+            // The source has missed a change, perhaps of a password that has leaked.
+            if has_newer_credentials(destination_details, source_details) {
+                return Err("the destination has newer credentials, which only syncUser replaces".to_owned());
+            }
         }
         if self.is_registered_key_taken(name, source_details) {
             return Err("another user on the destination has the same registered key".to_owned());
@@ -244,7 +248,7 @@ impl Planner<'_> {
             }
             // A key with an M value above 1 is changed only with a quorum's approval, and the HSM counts those changes.
             // It refuses a copy with a lower count, because that copy would undo an approved change.
-            if key.m_value > 1 && key.approved_changes() < on_destination.approved_changes() {
+            if on_destination.m_value > 1 && key.approved_changes() < on_destination.approved_changes() {
                 return Err("the destination's copy has an approved change that the source lacks".to_owned());
             }
         }

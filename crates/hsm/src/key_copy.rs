@@ -1,0 +1,300 @@
+//! What becomes of a key that a client inserts from a masked object.
+//!
+//! An insertion is one of three things:
+//!
+//! * The *commit* of a new key, which every HSM gets from the HSM that created it.
+//! * A *copy* under the same handle, as by `syncKey`. The user wants exactly this key, so the copy sets all of the
+//!   key's rights, and restores the key if it was deleted.
+//! * A separate key under a new handle, as by `insertMaskedObject`. The object may have lain in a file for years, so
+//!   the new key gets no right that its original has lost since.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Context, CopiedKey, Event, FingerprintCache, Hsm, Key, Record};
+use protocol::Refusal;
+use protocol::attribute::Attribute;
+use protocol::dots::Dot;
+use protocol::key::{KeyHandle, MAX_KEYS};
+use protocol::masked::{Difference, HandleChoice, InsertOutcome, OnConflict};
+use protocol::right::Right;
+use protocol::user::{UserId, UserType};
+
+/// The outcome of an insertion, and its events.
+type Insertion = Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal>;
+
+impl Context<'_> {
+    pub(super) fn decide_insertion(
+        &self,
+        copied: &CopiedKey,
+        place: HandleChoice,
+        existing: OnConflict,
+    ) -> Insertion {
+        match place {
+            HandleChoice::SameHandle => self.insert_under_same_handle(copied, existing),
+            HandleChoice::NewHandle => self.insert_under_new_handle(copied),
+        }
+    }
+
+    /// Returns the rights that a copy has, but does not get under a new handle.
+    pub(super) fn left_out(&self, copied: &CopiedKey) -> Result<Vec<Right>, Refusal> {
+        let key = self.restricted(copied, None)?;
+        let records = &self.hsm.records;
+        let original = records.get(copied.reference()).unwrap_or_default();
+        let is_withdrawn = |right: &Right| original.denies(right) || records.dots(&original, right).is_open();
+        let is_missing =
+            |right: &Right| right.user().is_some_and(|name| self.hsm.crypto_user(name).is_none());
+        Ok(copied
+            .rights_with(&key)
+            .into_iter()
+            .filter(|right| is_withdrawn(right) || is_missing(right))
+            .collect())
+    }
+
+    fn insert_under_new_handle(&self, copied: &CopiedKey) -> Insertion {
+        let mut key = self.restricted(copied, None)?;
+        self.check_not_older(&key)?;
+        let left_out = self.left_out(copied)?;
+        let kept: BTreeSet<_> =
+            self.hsm.rights_of(&key).into_iter().filter(|right| !left_out.contains(right)).collect();
+        key.attributes.set_rights(|right| kept.contains(right));
+        key.shared_with = kept.iter().filter_map(|right| self.hsm.crypto_user(right.user()?)).collect();
+        if key.shared_with.len() < key.needed_shares() {
+            return Err(Refusal::KeyQuorumNeedsUser);
+        }
+        if self.hsm.keys.len() >= MAX_KEYS {
+            return Err(Refusal::TooManyKeys);
+        }
+        let handle = self.new_handles(1)?.pop().ok_or(Refusal::TooManyKeys)?;
+        Ok((InsertOutcome::Created(handle), vec![Event::KeyCreated { handle, key, session: None }]))
+    }
+
+    fn insert_under_same_handle(&self, copied: &CopiedKey, existing: OnConflict) -> Insertion {
+        let handle = copied.handle;
+        let present = self.hsm.keys.get(handle).ok();
+        let key = self.restricted(copied, present)?;
+        let rights = copied.rights_with(&key);
+        self.check_users(copied, &key, &rights)?;
+        // The commit of a new key may arrive after the key has already been deleted, or changed on other HSMs.
+        let is_commit = existing == OnConflict::Commit;
+        if is_commit && self.hsm.keys.token(handle).is_err() && self.hsm.is_superseded(copied.reference()) {
+            return Err(Refusal::KeySuperseded);
+        }
+
+        let outcome = match present {
+            Some(present) => self.compare(handle, present, (&key, &rights), existing)?,
+            None if self.hsm.keys.len() >= MAX_KEYS => return Err(Refusal::TooManyKeys),
+            None => InsertOutcome::Created(handle),
+        };
+        let mut events = match outcome {
+            InsertOutcome::Differs(..) => return Ok((outcome, Vec::new())),
+            // A commit gives the same record on every HSM, with the dot of a creation.
+            InsertOutcome::Created(_) if is_commit => self.copy_events(copied, &key, &rights, Dot::default()),
+            _ if is_commit => Vec::new(),
+            // Even an equal copy gets a dot, because this HSM may have missed the key's deletion on the others. The
+            // dot is this HSM's own, since a copy goes to each HSM separately.
+            _ => {
+                let stamp =
+                    self.hsm.records.get(copied.reference()).map_or(0, |record| record.latest_stamp());
+                self.copy_events(copied, &key, &rights, self.env.stamper.fresh(self.env.now, stamp))
+            }
+        };
+        if !matches!(outcome, InsertOutcome::Equal(_)) {
+            if present.is_some_and(|present| key.attributes.trusted && !present.attributes.trusted) {
+                self.hsm.keys.check_trustable(&key)?;
+            }
+            events.push(Event::KeyCreated { handle, key, session: None });
+        }
+        Ok((outcome, events))
+    }
+
+    /// Returns the key that the caller would insert in place of the `present` one.
+    ///
+    /// A CU's copy may be older than a CO's decision, or than a change that cannot be reversed, such as making the key
+    /// unextractable. So it keeps the restrictions on the key and on its value; see the module `trust`.
+    fn restricted(&self, copied: &CopiedKey, present: Option<&Arc<Key>>) -> Result<Key, Refusal> {
+        let mut key = self.hsm.resolve(copied)?;
+        self.check_may_manage(key.owner)?;
+        if self.is_co_or_au() {
+            return Ok(key);
+        }
+        key.attributes.wrap_with_trusted |= self.hsm.keys.must_guard(&key);
+        self.hsm.keys.inherit_mark(&mut key);
+        // Only a CO decides on trust.
+        key.attributes.trusted = present.is_some_and(|present| present.attributes.trusted);
+        if let Some(present) = present {
+            key.m_value = key.m_value.max(present.m_value);
+            key.approved |= present.marks();
+            key.attributes.extractable &= present.attributes.extractable;
+            if present.properties.unmodifiable {
+                key.attributes = present.attributes.clone();
+            }
+            let properties_of_copy = std::mem::replace(&mut key.properties, present.properties.clone());
+            key.properties.restrict(&properties_of_copy);
+        }
+        Ok(key)
+    }
+
+    /// Rejects a copy that would give a share to a missing user, or would undo what the key's quorum has decided.
+    fn check_users(&self, copied: &CopiedKey, key: &Key, rights: &BTreeSet<Right>) -> Result<(), Refusal> {
+        let none = Record::default();
+        let is_present = self.hsm.records.has_key(copied.reference());
+        let record = self.hsm.records.of(copied.handle).filter(|_| is_present).unwrap_or(&none);
+        let held = record.shares();
+        let shares = || rights.iter().filter_map(Right::user);
+        // Anyone who later gets the name of a missing user would get the share.
+        if shares().any(|name| !held.contains(name) && self.hsm.crypto_user(name).is_none()) {
+            return Err(Refusal::MaskedOwnerMissing);
+        }
+
+        // No copy removes a quorum, so a copy from before the key had one is judged by it too.
+        let mut with_quorum = key.clone();
+        record.restrict(&mut with_quorum);
+        let needed = with_quorum.needed_shares();
+        // Concurrent withdrawals can leave a key with too few users. Only a backup can repair that.
+        let is_short = is_present && held.len() < needed;
+        if !(is_short && self.is_co_or_au()) {
+            self.check_not_older(&Key { approved: key.approved, ..with_quorum })?;
+        }
+        if is_present && !is_short && shares().count() < needed {
+            Err(Refusal::KeyQuorumNeedsUser)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Rejects a copy from before a change that a quorum has approved, because it would undo that change.
+    fn check_not_older(&self, key: &Key) -> Result<(), Refusal> {
+        let is_older =
+            key.m_value > 1 && key.approved_changes() < self.hsm.keys.approved(&key.material.fingerprint);
+        if is_older { Err(Refusal::CopyIsOlder) } else { Ok(()) }
+    }
+
+    /// Compares a copy and its rights with the `present` key under its handle. Fails if their values differ.
+    fn compare(
+        &self,
+        handle: KeyHandle,
+        present: &Key,
+        (key, rights): (&Key, &BTreeSet<Right>),
+        existing: OnConflict,
+    ) -> Result<InsertOutcome<KeyHandle>, Refusal> {
+        // A CU may own the copy, but not the existing key.
+        self.check_may_manage(present.owner)?;
+        if !present.has_value_of(key) {
+            return Err(Refusal::HandleTaken);
+        }
+        // Inserting a provisional key commits it, so the key is stored even if the copy equals it.
+        if self.hsm.keys.provisional(handle).is_some() {
+            return Ok(InsertOutcome::Created(handle));
+        }
+        let mut differences = present.differences(key);
+        let shares: BTreeSet<_> = rights.iter().filter_map(Right::user).collect();
+        if differences.is_empty()
+            && self.hsm.records.of(handle).is_some_and(|record| record.shares() != shares)
+        {
+            differences.push(Difference::Sharing);
+        }
+        Ok(match existing {
+            _ if differences.is_empty() => InsertOutcome::Equal(handle),
+            OnConflict::Compare | OnConflict::Commit => InsertOutcome::Differs(handle, differences),
+            OnConflict::Replace => InsertOutcome::Replaced(handle),
+            OnConflict::Refuse => return Err(Refusal::CopyDiffers),
+        })
+    }
+
+    /// Returns the events that record an insertion.
+    fn copy_events(&self, copied: &CopiedKey, key: &Key, rights: &BTreeSet<Right>, fresh: Dot) -> Vec<Event> {
+        let records = &self.hsm.records;
+        let reference = copied.reference();
+        let join = |key, record| Event::RecordJoined { key, record: Box::new(record) };
+        // A key with another owner is another key, which the copy replaces.
+        let replaced = records.key_under(copied.handle).filter(|present| *present != reference);
+        let deletion = replaced.zip(records.of(copied.handle));
+        let deletion =
+            deletion.map(|(replaced, record)| join(replaced, Record::of_deletion(record.copies())));
+
+        // If this HSM has guarded the copy, the others must follow, although they may have granted the right.
+        let guard = (!copied.attributes.wrap_with_trusted).then_some(Right::Unguarded);
+        // Only a CO decides on trust, so a CU's copy does not withdraw it either.
+        let trust = Right::Permission(Attribute::Trusted);
+        let withdrawn = copied.withdrawn.iter().filter(|right| **right != trust || self.is_co_or_au());
+        let withdrawn: Vec<_> = withdrawn.cloned().chain(guard).collect();
+        let insertion = records.insertion((reference, key), rights, &withdrawn, fresh);
+        deletion.into_iter().chain([join(reference, insertion)]).collect()
+    }
+}
+
+impl CopiedKey {
+    /// Returns the copy's shares, including those of users whom this HSM lacks, and the other rights of `key`.
+    fn rights_with(&self, key: &Key) -> BTreeSet<Right> {
+        let shares = self.shared_with.iter().map(|(_, name)| Right::Share(name.to_ascii_lowercase()));
+        key.attributes.rights().chain(shares).collect()
+    }
+}
+
+impl Hsm {
+    /// Returns a copy of a key. The copy refers to the key's users by type and name, because their IDs differ between
+    /// HSMs. It has the shares of users whom this HSM lacks, too.
+    pub(super) fn copied(&self, handle: KeyHandle, key: &Key) -> Result<CopiedKey, Refusal> {
+        let name = |id: &UserId| {
+            let user = self.users.get(id).ok_or(Refusal::NoSuchUser)?;
+            Ok((user.user_type, user.name.as_str().to_owned()))
+        };
+        // A provisional key has no record yet.
+        let record = self.records.of(handle);
+        let shared_with = match record {
+            Some(record) => record.shares().into_iter().map(|name| (UserType::Cu, name.to_owned())).collect(),
+            None => key.shared_with.iter().map(name).collect::<Result<_, Refusal>>()?,
+        };
+        Ok(CopiedKey {
+            handle,
+            attributes: key.attributes.clone(),
+            material: key.material.clone(),
+            owner: name(&key.owner)?,
+            shared_with,
+            m_value: key.m_value,
+            approved: key.approved,
+            properties: key.properties.clone(),
+            withdrawn: record.into_iter().flat_map(Record::withdrawn).cloned().collect(),
+            has_encrypted: key.has_encrypted,
+        })
+    }
+
+    /// Converts a copy to a key of this HSM, which shows only the shares of the users whom this HSM has.
+    pub(super) fn resolve(&self, copied: &CopiedKey) -> Result<Key, Refusal> {
+        let find = |(user_type, name): &(UserType, String)| Some(self.find_user(*user_type, name).ok()?.0);
+        Ok(Key {
+            attributes: copied.attributes.clone(),
+            material: copied.material.clone(),
+            owner: find(&copied.owner).ok_or(Refusal::MaskedOwnerMissing)?,
+            shared_with: copied.shared_with.iter().filter_map(find).collect(),
+            m_value: copied.m_value,
+            approved: copied.approved,
+            properties: copied.properties.clone(),
+            has_encrypted: copied.has_encrypted,
+            prints: FingerprintCache::default(),
+        })
+    }
+}
+
+impl Key {
+    /// Returns the ways in which a client can tell two keys with the same value apart.
+    pub(super) fn differences(&self, other: &Self) -> Vec<Difference> {
+        let has_other_attributes = self.attributes != other.attributes
+            || self.properties != other.properties
+            || self.marks() != other.marks();
+        list_differences([
+            (self.owner != other.owner, Difference::Owner),
+            (self.shared_with != other.shared_with, Difference::Sharing),
+            (has_other_attributes, Difference::Attributes),
+            (
+                self.m_value != other.m_value || self.approved_changes() != other.approved_changes(),
+                Difference::MValue,
+            ),
+        ])
+    }
+}
+
+pub(super) fn list_differences<const COUNT: usize>(compared: [(bool, Difference); COUNT]) -> Vec<Difference> {
+    compared.into_iter().filter_map(|(differs, difference)| differs.then_some(difference)).collect()
+}

@@ -1,0 +1,288 @@
+//! Turns a client's change into joins.
+//!
+//! A rule describes its change as it applies to a session key, for example as [`Event::KeyShared`]. For a token key,
+//! this module replaces that event by the join of a record. The dots in that record come from the [`ChangeContext`]
+//! that the client has collected in the dry run, so that all HSMs join the same record.
+
+use super::record::Record;
+use super::stamper::Stamper;
+use crate::{Context, Event, Hsm, User};
+use protocol::amendment::Amendment;
+use protocol::attribute::{Attribute, SetAttribute, SetBy, Value};
+use protocol::dots::{ChangeContext, Dots};
+use protocol::key::{KeyHandle, ShareKey, Sharing};
+use protocol::right::{PERMISSIONS, Right};
+use protocol::search::KeyRef;
+use protocol::user::UserType;
+use protocol::{Refusal, Reply, Request};
+
+/// How far a client's stamp may be ahead of the time, so that a forged stamp cannot exhaust the stamps. The limit moves
+/// with the time, because the honest stamps that follow exceed the forged one.
+const MAX_LEAD: u64 = 1 << 62;
+
+/// A change of a key whose effect depends on what it has heard of.
+enum Change {
+    Grant(Vec<Right>),
+    Withdraw(Vec<Right>),
+    Label(String),
+    Id(String),
+    Delete,
+}
+
+impl Change {
+    fn to_record(&self, ChangeContext { seen, fresh, .. }: &ChangeContext) -> Record {
+        let of_rights = |rights: &[Right], dots: Dots| {
+            Record::of_rights(rights.iter().map(|right| (right.clone(), dots.clone())))
+        };
+        match self {
+            Self::Grant(rights) => of_rights(rights, seen.closed()),
+            Self::Withdraw(rights) => of_rights(rights, seen.succeeded_by(*fresh)),
+            Self::Label(label) => Record { label: (fresh.stamp, label.clone()), ..Record::default() },
+            Self::Id(id) => Record { id: (fresh.stamp, id.clone()), ..Record::default() },
+            Self::Delete => Record::of_deletion(seen),
+        }
+    }
+}
+
+impl Hsm {
+    /// Returns what this HSM contributes to the context of a request. `now` is the time in microseconds since the Unix
+    /// epoch.
+    #[must_use]
+    pub fn change_context(&self, request: &Request, stamper: &Stamper, now: u64) -> ChangeContext {
+        let (seen, latest_stamp) = match request.subject() {
+            Some((user_type, name)) => self.seen_of_user(request, user_type, name),
+            None => {
+                let change = requested_event(request).and_then(|event| self.change_of(&event));
+                change.map(|(handle, change)| self.seen_of_key(handle, &change)).unwrap_or_default()
+            }
+        };
+        let key = request.key().and_then(|handle| self.key_ref(handle).ok());
+        ChangeContext { key, fresh: stamper.fresh(now, latest_stamp.max(seen.latest_stamp())), seen }
+    }
+
+    /// Returns the dots that a change of a key has to succeed, and the greatest stamp of that key.
+    fn seen_of_key(&self, handle: KeyHandle, change: &Change) -> (Dots, u64) {
+        let records = &self.records;
+        let mut seen = Dots::default();
+        match (records.of(handle), change) {
+            (Some(record), Change::Grant(rights) | Change::Withdraw(rights)) => {
+                rights.iter().for_each(|right| seen.join(&records.dots(record, right)));
+            }
+            (Some(record), Change::Delete) => seen.join(&record.copies),
+            // This HSM has deleted the key already. It may know of an insertion that the holders have missed, and
+            // that an old copy of a directory still has.
+            (None, Change::Delete) => {
+                let tombstones = records.deleted_under(handle).filter_map(|key| records.get(key));
+                tombstones.for_each(|tombstone| seen.join(&tombstone.copies));
+            }
+            (Some(_), Change::Label(_) | Change::Id(_)) | (None, _) => {}
+        }
+        (seen, records.of(handle).map_or(0, Record::latest_stamp))
+    }
+
+    /// Returns the dots of all shares that a request may end, and the stamp of the credentials that it may replace.
+    fn seen_of_user(&self, request: &Request, user_type: UserType, name: &str) -> (Dots, u64) {
+        let mut seen = Dots::default();
+        if user_type == UserType::Cu
+            && matches!(request, Request::DeleteUser(_) | Request::ForceDeleteUser(_))
+        {
+            let name = name.to_ascii_lowercase();
+            let share = Right::Share(name.clone());
+            let in_records = self.records.knowing(&name).filter_map(|(_, record)| record.dots(&share));
+            in_records.chain(self.records.deleted_users.get(&name)).for_each(|dots| seen.join(dots));
+        }
+        (seen, self.find_user(user_type, name).map_or(0, |(id, _)| self.credentials_stamp(id)))
+    }
+
+    /// Returns the change that an event of a rule stands for, if that change needs a context.
+    fn change_of(&self, event: &Event) -> Option<(KeyHandle, Change)> {
+        let (handle, attribute, value) = match event {
+            Event::KeyDeleted(handle) => return Some((*handle, Change::Delete)),
+            Event::KeyShared { handle, users, sharing } => {
+                let shares = users.iter().filter_map(|id| self.share_of(*id)).collect();
+                let change = if *sharing == Sharing::Share { Change::Grant } else { Change::Withdraw };
+                return Some((*handle, change(shares)));
+            }
+            Event::AttributeSet { handle, attribute, value } => (*handle, *attribute, value),
+            _ => return None,
+        };
+        let permission = || vec![Right::Permission(attribute)];
+        let change = match (attribute, value) {
+            (Attribute::Label, Value::Text(label)) => Change::Label(label.clone()),
+            (Attribute::Id, Value::Text(id)) => Change::Id(id.clone()),
+            (Attribute::WrapWithTrusted, Value::Byte(1)) => Change::Withdraw(vec![Right::Unguarded]),
+            (_, Value::Byte(0)) if PERMISSIONS.contains(&attribute) => Change::Withdraw(permission()),
+            (_, Value::Byte(1)) if PERMISSIONS.contains(&attribute) => Change::Grant(permission()),
+            // A rule accepts any other value only if the key has it already. In particular, an owner cannot grant
+            // `Unguarded`, which would lift a guard that another member has set.
+            _ => Change::Grant(Vec::new()),
+        };
+        Some((handle, change))
+    }
+}
+
+impl Context<'_> {
+    /// Returns the events to store for those of a request's rule.
+    pub(crate) fn recorded(&self, request: &Request, events: Vec<Event>) -> Result<Vec<Event>, Refusal> {
+        let mut recorded = Vec::with_capacity(events.len());
+        for event in events {
+            let change = self.hsm.change_of(&event);
+            if let Some((handle, change)) = change
+                && let Some(key) = self.hsm.records.key_under(handle)
+            {
+                // The first event is the requested change. The client's context is not about what follows from it.
+                let context = if recorded.is_empty() {
+                    self.context_of(request)
+                } else {
+                    self.own_context(key, &change)
+                };
+                recorded.push(self.join_event(key, &event, &change, &context)?);
+                continue;
+            }
+            let addition = match &event {
+                Event::UserDeleted(id) => {
+                    self.hsm.users.get(id).and_then(|user| self.ended_shares(request, user))
+                }
+                // A copy of a user keeps the stamp of its original.
+                Event::UserCreated { id, .. }
+                | Event::PasswordChanged { id, .. }
+                | Event::QuorumKeySet { id, .. }
+                    if request.has_context() && recorded.is_empty() =>
+                {
+                    Some(Event::CredentialsStamped { id: *id, stamp: self.context_of(request).fresh.stamp })
+                }
+                // The encoding of a key has no field for this.
+                Event::KeyCreated { handle, key, session: None } if key.has_encrypted => {
+                    Some(Event::KeyHasEncrypted(*handle))
+                }
+                _ => None,
+            };
+            recorded.extend([event].into_iter().chain(addition));
+        }
+        Ok(recorded)
+    }
+
+    /// Returns the reply to a commit that was refused only because its change has arrived by replication since the dry
+    /// run, so that its share, its key or its quorum token is gone.
+    pub(crate) fn reply_if_replicated(&self, request: &Request, refusal: Refusal) -> Option<Reply> {
+        use Refusal::{AttributeReadOnly, InvalidHandle, InvalidInput, MxnAuthFailed};
+        let context = self.given_context()?;
+        let reference = context.key.filter(|key| request.key() == Some(key.handle))?;
+        let record = self.hsm.records.get(reference)?;
+        let is_allowed = !record.exists() || self.is_co_or_au() || self.own_key(reference.handle).is_ok();
+        if !is_allowed || ![InvalidHandle, InvalidInput, MxnAuthFailed, AttributeReadOnly].contains(&refusal)
+        {
+            return None;
+        }
+
+        let is_joined = || {
+            let change = requested_event(request).and_then(|event| self.hsm.change_of(&event));
+            change.is_some_and(|(_, change)| {
+                self.hsm.records.joined(reference, &change.to_record(context)) == *record
+            })
+        };
+        let key = self.hsm.keys.token(reference.handle).ok().filter(|_| record.exists());
+        let (is_done, reply) = match request {
+            Request::DeleteKey(_) => (is_joined(), Reply::DeleteKey(())),
+            Request::ShareKey(_) => (is_joined(), Reply::ShareKey(())),
+            Request::SetAttribute(_) => (is_joined(), Reply::SetAttribute(())),
+            Request::AmendKey(amend) if amend.amendment == Amendment::Unmodifiable => {
+                (key?.properties.unmodifiable, Reply::AmendKey(()))
+            }
+            Request::AmendKey(_) => (is_joined(), Reply::AmendKey(())),
+            Request::SetKeyQuorum(set) => (key?.m_value == set.m, Reply::SetKeyQuorum(())),
+            Request::SetKeyTemplates(set) => {
+                (key?.properties.templates.as_deref() == Some(&set.templates), Reply::SetKeyTemplates(()))
+            }
+            _ => return None,
+        };
+        is_done.then_some(reply)
+    }
+
+    fn join_event(
+        &self,
+        key: KeyRef,
+        event: &Event,
+        change: &Change,
+        context: &ChangeContext,
+    ) -> Result<Event, Refusal> {
+        let mut record = change.to_record(context);
+        let before = self.hsm.keys.token(key.handle)?;
+        let after = self.hsm.records.joined(key, &record);
+        if matches!(change, Change::Delete) && after.exists() {
+            // Another client has copied the key here since the dry run.
+            return Err(Refusal::Reserved);
+        }
+        // The key's users do not approve what only a CO sets. A change without an effect is not counted, or a retry
+        // would count twice.
+        let is_by_officer =
+            matches!(event, Event::AttributeSet { attribute, .. } if attribute.set_by() == SetBy::Officer);
+        let has_effect = || self.hsm.records.of(key.handle).is_some_and(|own| !own.shows_same_key_as(&after));
+        if before.m_value > 1 && !is_by_officer && after.exists() && has_effect() {
+            record.one_way.approved = before.approved.saturating_add(1);
+        }
+        Ok(Event::RecordJoined { key, record: Box::new(record) })
+    }
+
+    /// Returns the event that ends the shares of a deleted CU, on the other members too.
+    fn ended_shares(&self, request: &Request, user: &User) -> Option<Event> {
+        if user.user_type != UserType::Cu {
+            return None;
+        }
+        let name = user.name.folded();
+        let share = Right::Share(name.clone());
+        let withdrawal = |context: ChangeContext| context.seen.succeeded_by(context.fresh);
+        let mut dots = withdrawal(self.context_of(request));
+        // If this commit is late, a later grant may have closed its dot. A new user of this name would inherit that
+        // share, so this HSM adds a withdrawal of its own.
+        let survives = |(_, record): (KeyRef, &Record)| {
+            record.dots(&share).cloned().is_some_and(|mut joined| {
+                joined.join(&dots);
+                !joined.is_open()
+            })
+        };
+        if self.hsm.records.knowing(&name).any(survives) {
+            dots.join(&withdrawal(self.hsm.change_context(request, self.env.stamper, self.env.now)));
+        }
+        Some(Event::SharesEnded { name, dots })
+    }
+
+    /// Returns the client's context, or else what this HSM sees.
+    fn context_of(&self, request: &Request) -> ChangeContext {
+        let own = || self.hsm.change_context(request, self.env.stamper, self.env.now);
+        self.given_context().cloned().unwrap_or_else(own)
+    }
+
+    fn own_context(&self, key: KeyRef, change: &Change) -> ChangeContext {
+        let (seen, latest_stamp) = self.hsm.seen_of_key(key.handle, change);
+        ChangeContext { key: Some(key), seen, fresh: self.env.stamper.fresh(self.env.now, latest_stamp) }
+    }
+
+    /// Returns the client's context, unless no dry run can have given it.
+    ///
+    /// The fresh dot must be the latest. Otherwise a forged withdrawal could close all dots, and so grant a right that
+    /// the caller may only withdraw.
+    fn given_context(&self) -> Option<&ChangeContext> {
+        self.env.terms.context.as_ref().filter(|ChangeContext { seen, fresh, .. }| {
+            seen.latest_stamp() < fresh.stamp && fresh.stamp <= MAX_LEAD.saturating_add(self.env.now)
+        })
+    }
+}
+
+/// Returns the event by which the rule of a request would change a key, for the changes that [`Change`] describes.
+fn requested_event(request: &Request) -> Option<Event> {
+    match request {
+        Request::DeleteKey(delete) => Some(Event::KeyDeleted(delete.handle)),
+        Request::ShareKey(ShareKey { handle, users, sharing }) => {
+            Some(Event::KeyShared { handle: *handle, users: users.clone(), sharing: *sharing })
+        }
+        Request::SetAttribute(SetAttribute { handle, attribute, value }) => {
+            Some(Event::AttributeSet { handle: *handle, attribute: *attribute, value: value.clone() })
+        }
+        Request::AmendKey(amend) => {
+            let (attribute, value) = amend.amendment.attribute()?;
+            Some(Event::AttributeSet { handle: amend.handle, attribute, value })
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,278 @@
+//! All records of an HSM, and how the HSM's keys show them.
+//!
+//! A tombstone is *settled* once every member has it. Members no longer compare it then, and only the last
+//! [`MAX_TOMBSTONES`](super::MAX_TOMBSTONES) are kept. An unsettled tombstone is never dropped, because an absent
+//! member needs it.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+use serde::{Deserialize, Serialize};
+
+use super::recent::{Recent, under};
+use super::record::{DeletedUsers, Record};
+use crate::{Hsm, Key};
+use protocol::dots::{Dot, Dots};
+use protocol::key::KeyHandle;
+use protocol::right::Right;
+use protocol::search::KeyRef;
+use protocol::user::{UserId, UserType};
+
+/// The records of an HSM. The maps share their contents with their clones, so cloning is cheap.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Records {
+    /// The identity and the record of each token key.
+    existing: OrdMap<KeyHandle, ([u8; 16], Arc<Record>)>,
+    unsettled: OrdMap<KeyRef, Tombstone>,
+    settled: Recent<Tombstone>,
+    /// This never shrinks, because a member may return from an old copy of its directory at any time.
+    pub(super) deleted_users: DeletedUsers,
+    /// Every name that a share has had. Creating or deleting any other user need not visit the records.
+    shared_names: OrdSet<String>,
+}
+
+/// An encoded record. Tombstones are many and rarely read, and take a tenth of the memory in this form.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Tombstone(Arc<[u8]>);
+
+impl Records {
+    /// Returns the record of the token key under a handle.
+    pub(crate) fn of(&self, handle: KeyHandle) -> Option<&Record> {
+        self.existing.get(&handle).map(|(_, record)| record.as_ref())
+    }
+
+    /// Returns the token key under a handle, with its identity.
+    pub(crate) fn key_under(&self, handle: KeyHandle) -> Option<KeyRef> {
+        self.existing.get(&handle).map(|(identity, _)| KeyRef { handle, identity: *identity })
+    }
+
+    pub(crate) fn has_key(&self, key: KeyRef) -> bool {
+        self.key_under(key.handle) == Some(key)
+    }
+
+    /// Returns the record of a key, which may be a tombstone.
+    pub(crate) fn get(&self, key: KeyRef) -> Option<Cow<'_, Record>> {
+        if self.has_key(key) {
+            return self.of(key.handle).map(Cow::Borrowed);
+        }
+        let settled = || self.settled.get(key).map(|(_, tombstone)| tombstone);
+        let mut record: Record = postcard::from_bytes(&self.unsettled.get(&key).or_else(settled)?.0).ok()?;
+        record.join_deleted(&self.deleted_users);
+        Some(Cow::Owned(record))
+    }
+
+    /// Returns the record that a key would have after a change.
+    pub(crate) fn joined(&self, key: KeyRef, change: &Record) -> Record {
+        let mut record = self.get(key).unwrap_or_default().into_owned();
+        record.join(change);
+        record.join_deleted(&self.deleted_users);
+        record
+    }
+
+    pub(crate) fn existing(&self) -> impl Iterator<Item = (KeyRef, &Record)> {
+        let entries = self.existing.iter();
+        entries
+            .map(|(handle, (identity, record))| (KeyRef { handle: *handle, identity: *identity }, &**record))
+    }
+
+    pub(super) fn unsettled(&self) -> impl Iterator<Item = KeyRef> {
+        self.unsettled.keys().copied()
+    }
+
+    pub(crate) fn deleted_handles(&self) -> impl Iterator<Item = KeyHandle> {
+        self.unsettled().chain(self.settled.iter().map(|(_, key, _)| key)).map(|key| key.handle)
+    }
+
+    /// Returns the deleted keys that had a handle.
+    pub(crate) fn deleted_under(&self, handle: KeyHandle) -> impl Iterator<Item = KeyRef> {
+        self.unsettled.range(under(handle)).map(|(key, _)| *key).chain(self.settled.keys_under(handle))
+    }
+
+    /// Returns the dots that decide about a right of the key with this record.
+    pub(crate) fn dots(&self, record: &Record, right: &Right) -> Dots {
+        record.dots(right).or_else(|| self.deleted_users.get(right.user()?)).cloned().unwrap_or_default()
+    }
+
+    /// Returns the existing keys whose records know of a share with this user, held or not.
+    pub(super) fn knowing(&self, name: &str) -> impl Iterator<Item = (KeyRef, &Record)> {
+        let all = self.shared_names.contains(name).then(|| self.existing()).into_iter().flatten();
+        all.filter(move |(_, record)| record.known_rights().any(|right| right.user() == Some(name)))
+    }
+
+    /// Returns the change that inserts a key with exactly these rights.
+    ///
+    /// It succeeds everything that this HSM knows of the key. Of the rights that the key lacks, it withdraws those
+    /// that are held here, and those in `withdrawn`, which another member may hold. It leaves the others alone, so
+    /// that it does not undo a grant that it has not heard of.
+    pub(crate) fn insertion(
+        &self,
+        (reference, key): (KeyRef, &Key),
+        rights: &BTreeSet<Right>,
+        withdrawn: &[Right],
+        fresh: Dot,
+    ) -> Record {
+        let known = self.get(reference);
+        let none = Record::default();
+        let record = known.as_deref().unwrap_or(&none);
+        let grants = rights.iter().map(|right| (right.clone(), self.dots(record, right).closed()));
+        let lacking = record.known_rights().filter(|right| record.holds(right)).chain(withdrawn);
+        let withdrawals = lacking
+            .filter(|right| !rights.contains(right))
+            .map(|right| (right.clone(), self.dots(record, right).succeeded_by(fresh)));
+        let text = |new: &String, (_, old): &(u64, String)| {
+            if known.is_some() && new == old { Default::default() } else { (fresh.stamp, new.clone()) }
+        };
+        Record {
+            copies: Dots::open(fresh),
+            label: text(&key.attributes.label, &record.label),
+            id: text(&key.attributes.id, &record.id),
+            one_way: Record::of_one_way(key).one_way,
+            ..Record::of_rights(grants.chain(withdrawals))
+        }
+    }
+
+    /// Replaces the record of a key. A tombstone is unsettled afterwards.
+    pub(crate) fn set(&mut self, key: KeyRef, record: Record) {
+        self.forget(key);
+        if !record.exists() {
+            // Encoding these types cannot fail.
+            self.unsettled.insert(key, Tombstone(postcard::to_stdvec(&record).unwrap_or_default().into()));
+            return;
+        }
+        for name in record.known_rights().filter_map(Right::user) {
+            if !self.shared_names.contains(name) {
+                self.shared_names.insert(name.to_owned());
+            }
+        }
+        self.existing.insert(key.handle, (key.identity, Arc::new(record)));
+    }
+
+    pub(crate) fn forget(&mut self, key: KeyRef) {
+        if self.has_key(key) {
+            self.existing.remove(&key.handle);
+        } else if self.unsettled.remove(&key).is_none() {
+            self.settled.remove(key);
+        }
+    }
+
+    pub(crate) fn settle(&mut self, key: KeyRef) {
+        if let Some(tombstone) = self.unsettled.remove(&key) {
+            self.settled.push(key, tombstone);
+        }
+    }
+
+    /// Joins the deletion of a user into the HSM's list and into the records. Returns the handles of the keys whose
+    /// records knew of that user.
+    pub(super) fn join_deleted_user(&mut self, name: &str, dots: &Dots) -> Vec<KeyHandle> {
+        self.deleted_users.entry(name.to_owned()).or_default().join(dots);
+        let handles: Vec<_> = self.knowing(name).map(|(key, _)| key.handle).collect();
+        for handle in &handles {
+            if let Some((_, record)) = self.existing.get_mut(handle) {
+                Arc::make_mut(record).join_deleted(&self.deleted_users);
+            }
+        }
+        handles
+    }
+
+    /// Returns the records for a clone of the cluster, to which the deletions of this cluster's keys do not apply.
+    pub(crate) fn without_tombstones(&self) -> Self {
+        Self { unsettled: OrdMap::new(), settled: Recent::default(), ..self.clone() }
+    }
+
+    /// Returns whether the records that members compare share their memory, as they do after `clone` until either is
+    /// modified.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.existing.ptr_eq(&other.existing)
+            && self.unsettled.ptr_eq(&other.unsettled)
+            && self.deleted_users.ptr_eq(&other.deleted_users)
+    }
+}
+
+impl Hsm {
+    /// Joins a change into a key's record, and changes or deletes the key accordingly.
+    pub(crate) fn join_record(&mut self, key: KeyRef, change: &Record) {
+        let record = self.records.joined(key, change);
+        if record.exists() {
+            let shared_with = record.shares().into_iter().filter_map(|name| self.crypto_user(name)).collect();
+            // A key that is not stored yet gets its fields when it is.
+            if self.keys.token(key.handle).is_ok() {
+                self.keys.change_trust(key.handle, |key| {
+                    record.show_in(key);
+                    key.shared_with = shared_with;
+                });
+            }
+        } else if self.records.has_key(key) {
+            self.delete_key(key.handle);
+        }
+        self.records.set(key, record);
+    }
+
+    /// Gives a token key that was just stored its record.
+    ///
+    /// A copy and a replicated key have their record already. Any other key gets the same record on every HSM that
+    /// creates it, without a dot of that HSM.
+    pub(crate) fn record_creation(&mut self, handle: KeyHandle, key: &Key) {
+        let reference = self.reference(handle, key);
+        if self.records.has_key(reference) {
+            return self.join_record(reference, &Record::of_one_way(key));
+        }
+        // A tombstone exists only if an application has imported the same value again, and got the same handle.
+        let stamp = self.records.get(reference).map_or(0, |record| record.latest_stamp().saturating_add(1));
+        let creation =
+            self.records.insertion((reference, key), &self.rights_of(key), &[], Dot { stamp, actor: 0 });
+        self.join_record(reference, &creation);
+    }
+
+    /// Raises one-way fields of a key. They need no dots, so the record of a token key simply follows the key.
+    pub(crate) fn restrict_key(&mut self, handle: KeyHandle, restrict: impl FnOnce(&mut Key)) {
+        self.keys.change(handle, restrict);
+        if let (Some(reference), Ok(key)) = (self.records.key_under(handle), self.keys.token(handle)) {
+            self.join_record(reference, &Record::of_one_way(key));
+        }
+    }
+
+    /// Ends the shares of a user whom this HSM or another member has deleted.
+    pub(crate) fn end_shares(&mut self, name: &str, dots: &Dots) {
+        let handles = self.records.join_deleted_user(name, dots);
+        if let Some(id) = self.crypto_user(name) {
+            self.show_shares(&handles, id, name);
+        }
+    }
+
+    /// Gives a new CU the shares that have waited for a user of that name.
+    pub(crate) fn give_shares(&mut self, id: UserId, name: &str) {
+        let handles: Vec<_> = self.records.knowing(name).map(|(key, _)| key.handle).collect();
+        self.show_shares(&handles, id, name);
+    }
+
+    /// Returns the rights that a key shows.
+    pub(crate) fn rights_of(&self, key: &Key) -> BTreeSet<Right> {
+        key.attributes.rights().chain(key.shared_with.iter().filter_map(|id| self.share_of(*id))).collect()
+    }
+
+    /// Returns the number of a key's shares whose users this HSM lacks.
+    pub(crate) fn missing_users(&self, handle: KeyHandle, key: &Key) -> usize {
+        self.records
+            .of(handle)
+            .map_or(0, |record| record.shares().len().saturating_sub(key.shared_with.len()))
+    }
+
+    pub(crate) fn crypto_user(&self, name: &str) -> Option<UserId> {
+        self.find_user(UserType::Cu, name).ok().map(|(id, _)| id)
+    }
+
+    pub(super) fn share_of(&self, user: UserId) -> Option<Right> {
+        self.users.get(&user).map(|user| Right::Share(user.name.folded()))
+    }
+
+    /// Makes these keys show whether they are shared with one user.
+    fn show_shares(&mut self, handles: &[KeyHandle], id: UserId, name: &str) {
+        let share = Right::Share(name.to_owned());
+        for handle in handles {
+            let is_held = self.records.of(*handle).is_some_and(|record| record.holds(&share));
+            self.keys.set_share(*handle, id, is_held);
+        }
+    }
+}
