@@ -142,12 +142,12 @@ impl World {
     /// Checks that the event history and the snapshot give the same state, and that every user is valid.
     fn check(&self) {
         let state = encode(&self.hsm).unwrap();
-        let mut replayed = Hsm::default();
-        self.history.iter().for_each(|event| replayed.apply(event));
-        assert!(encode(&replayed).unwrap() == state, "the history gives another state");
-        assert!(decode::<Hsm>(&state).is_ok_and(|read| encode(&read).unwrap() == state));
         let stored: Vec<Event> = decode(&encode(&self.history).unwrap()).unwrap();
-        assert!(stored == self.history, "the store would give another history");
+        let mut replayed = Hsm::default();
+        stored.iter().for_each(|event| replayed.apply(event));
+        let snapshot = |hsm: &Hsm| encode(&hsm.snapshot()).unwrap();
+        assert!(snapshot(&replayed) == snapshot(&self.hsm), "the stored history gives another state");
+        assert!(decode::<Hsm>(&state).is_ok_and(|read| encode(&read).unwrap() == state));
         let sent = self.decide(&Request::ListUsers(ListUsers), SessionId(0), Round::Rehearse);
         let Verdict::Reply(Reply::ListUsers(users)) = sent.verdict else { panic!("everybody may ask") };
         assert!(users.len() <= MAX_USERS);

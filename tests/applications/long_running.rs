@@ -11,7 +11,7 @@ use cryptoki::object::{Attribute, CertificateType, KeyType, ObjectClass, ObjectH
 use cryptoki::session::{Session, UserType};
 use cryptoki::types::AuthPin;
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Exited, Process, wait_until};
+use testutils::process::{Exited, Process, hsmd, run, wait_until};
 
 use crate::scenarios::{initialize, log_in};
 use crate::{PIN, cluster, start_test};
@@ -230,6 +230,10 @@ fn certificates_and_their_removal_replicate() {
         compared.contains("Certificate \"new\": content A on server 0; missing on server 1\n"),
         "{compared}"
     );
+    // A backup prefers a running member, but not one that has missed these changes.
+    drop(hsms.remove(0));
+    let backup = run(hsmd(&["backup"]).args([cluster.path(""), cluster.path("backup")]), "").with_code(0);
+    assert!(backup.stdout.ends_with("hsm0\n"), "{}", backup.stdout);
     hsms.clear();
     cluster.set_replication_interval(Some(1));
     let _daemon = cluster.run();

@@ -53,7 +53,10 @@ impl Contents {
             (key.handle, (name(&key.owner), sharers, print))
         };
         let keys = page.keys.iter().map(key).collect();
-        let users = users.iter().map(|user| ((user.user_type, user.name.clone()), user.details.clone()));
+        let unstamped = |details| UserDetails { stamps: Default::default(), ..details };
+        let users = users
+            .iter()
+            .map(|user| ((user.user_type, user.name.clone()), user.details.clone().map(unstamped)));
         Self { users: users.collect(), keys }
     }
 

@@ -47,8 +47,10 @@ async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
         for _ in 0..20 {
             family.change(&mut random).await;
         }
-        let Family { mut cluster, contents: before, .. } = family;
+        let mut cluster = family.cluster;
         let source = random.below(SERVERS);
+        put_back_older_credentials(&cluster, source).await;
+        let before = contents(&cluster).await;
         let expected: Vec<Contents> =
             before.iter().map(|there| there.overlaid_with(&before[source])).collect();
         let lines = if round % 2 == 0 {
@@ -76,6 +78,19 @@ async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
         assert_eq!(again.matches(": nothing to copy\n").count(), SERVERS - 1, "{again}");
         assert_eq!(contents(&cluster).await, after);
     }
+}
+
+/// Replaces the credentials that are newer than the source's, which neither the plan nor `syncHSM` does.
+pub(crate) async fn put_back_older_credentials(cluster: &Servers, source: usize) {
+    let compared = play(cluster, &format!("compareHSM {source}\n")).await.unwrap();
+    let mut lines = format!("server {source}\n");
+    for line in compared.lines().filter(|line| line.contains("the destination has newer credentials")) {
+        let (server, users) = line.strip_prefix("Left on server ").unwrap().split_once(": ").unwrap();
+        for user in users.split([' ', ',', ':']).filter(|word| word.ends_with(')')) {
+            lines += &format!("syncUser {user} {server}\n");
+        }
+    }
+    play(cluster, &lines).await.unwrap();
 }
 
 /// Two HSMs and a clone of one of them.

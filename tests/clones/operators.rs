@@ -68,6 +68,7 @@ async fn both(
 
 /// Checks that a third run repairs what the two have left.
 async fn settled(cluster: &Servers, from: usize) {
+    crate::drift::put_back_older_credentials(cluster, from).await;
     let output = play(cluster, &format!("server {from}\nsyncHSM all\n")).await.unwrap();
     assert!(is_success(&output), "{output}");
     let after = contents(cluster).await;

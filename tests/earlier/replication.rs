@@ -89,6 +89,6 @@ fn an_earlier_masked_object_gives_no_share_back_and_a_migrated_key_may_have_encr
     let listed = fixture.play("cluster", &format!("{AS_ALICE}\nlistKeys\n")).with_code(0).stdout;
     let row = listed.lines().find(|row| row.ends_with("behind")).unwrap();
     assert!(row.contains("carol") && !row.contains("bob"), "{row}");
-    let trust = format!("{AS_OFFICER}\nsetAttribute 10 134 1\ny\nA\n");
+    let trust = format!("{AS_OFFICER}\nsetAttribute 10 134 1\ny\n");
     assert!(fixture.play("cluster", &trust).with_code(1).stdout.contains("This key has encrypted data"));
 }

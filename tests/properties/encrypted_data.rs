@@ -66,6 +66,7 @@ fn a_public_key_that_has_encrypted_is_trusted_only_if_its_private_key_does_not_d
     sim.send(ALICE, WrapHost { wrapping: pair[0], mechanism: RsaOaep(Hash::Sha256), data }).unwrap();
 
     assert_eq!(sim.set(OFFICER, pair[0], Trusted, 1), REFUSED);
+    assert!(sim.world.hsm.token_keys().all(|(_, key)| key.has_encrypted));
     sim.set(ALICE, pair[1], Decrypt, 0).unwrap();
     assert_eq!(sim.set(OFFICER, pair[0], Trusted, 1), Ok(()));
 }
@@ -106,6 +107,23 @@ fn the_mark_survives_a_restart_a_copy_and_replication() {
 }
 
 #[test]
+fn the_mark_outlives_the_key_that_has_encrypted() {
+    let mut sim = Simulation::new();
+    let key = sim.generate_aes(ALICE);
+    let unmarked = sim.mask(ALICE, key).unwrap();
+    let earlier_copy = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle).unwrap();
+    encrypt(&mut sim, key);
+    sim.send(ALICE, DeleteKey { handle: key }).unwrap();
+    assert_eq!(sim.set(OFFICER, earlier_copy, Trusted, 1), REFUSED);
+
+    sim.send(ALICE, DeleteKey { handle: earlier_copy }).unwrap();
+    sim.world.hsm = sim.world.hsm.clone_as(hsm::Identity::default());
+    sim.log_in();
+    let from_file = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle).unwrap();
+    assert_eq!(sim.set(OFFICER, from_file, Trusted, 1), REFUSED);
+}
+
+#[test]
 fn an_officers_copy_does_not_trust_a_key_that_has_encrypted_here() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
@@ -128,7 +146,7 @@ fn the_mark_is_written_once_and_is_no_difference() {
 
     let events = sim.world.history.iter().flatten();
     assert_eq!(events.filter(|event| matches!(event, Event::KeyHasEncrypted(_))).count(), 1);
-    assert!(!unused.lacks_key_changes_of(&sim.world.hsm));
+    assert!(unused.keys_behind(&sim.world.hsm).is_empty());
 }
 
 fn encrypt(sim: &mut Simulation, key: KeyHandle) {

@@ -126,7 +126,7 @@ impl ExpectedKeys {
         for user in &op.users {
             match op.sharing {
                 Sharing::Share => key.sharers.insert(user.0),
-                Sharing::Unshare => key.sharers.remove(&user.0),
+                Sharing::Unshare | Sharing::UnshareIfShared => key.sharers.remove(&user.0),
             };
         }
     }

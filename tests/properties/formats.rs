@@ -172,7 +172,11 @@ fn records_and_their_events_keep_their_bytes() {
         Event::TombstonesSettled(vec![key]),
         Event::KeyLost(key),
         Event::KeyHasEncrypted(key.handle),
-        Event::CredentialsStamped { id: UserId(3), stamp: 9 },
+        Event::CredentialsStamped {
+            id: UserId(3),
+            stamps: protocol::compare::Stamps { password: 9, key: 8 },
+        },
+        Event::AccountsChanged(7),
     ];
 
     assert_eq!(
@@ -184,7 +188,8 @@ fn records_and_their_events_keep_their_bytes() {
             "3001069ace5846f1505742bfbf56008b06521b",
             "31069ace5846f1505742bfbf56008b06521b",
             "3206",
-            "330309",
+            "33030908",
+            "3407",
         ]
     );
 }
@@ -195,7 +200,11 @@ fn the_stores_format_is_the_first_releases() {
     let mut world = World::new();
     world.create_users(1);
     // The first release had no stamps.
-    world.history.last_mut().unwrap().retain(|event| !matches!(event, Event::CredentialsStamped { .. }));
+    world
+        .history
+        .last_mut()
+        .unwrap()
+        .retain(|event| !matches!(event, Event::CredentialsStamped { .. } | Event::AccountsChanged(_)));
     let user = "0302040106757365725f300870617373776f72640000";
     let response = "080304ace486ca393f3f9a70de9d05377bdc60cb4862b88d407aef11a64c944389ed0504\
         01030870617373776f726400";

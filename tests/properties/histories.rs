@@ -159,8 +159,8 @@ impl Random {
     }
 
     fn step(&mut self, has_late_commits: bool, has_deletions: bool) -> String {
-        let (one, other) = (self.below(3), self.below(2));
-        let other = (one + 1 + other) % 3;
+        let one = self.below(3);
+        let other = (one + 1 + self.below(2)) % 3;
         let some = self.pick(&["0", "1", "2", "0", "1", "2", "01", "02", "12", "012"]);
         let user = self.pick(&RIGHTS[..3]);
         let command = match self.below(14) {

@@ -273,7 +273,7 @@ fn a_member_lacks_a_change_only_if_a_client_would_see_it() {
         ("0 share dave", false),
     ] {
         let [own, other, _] = play(sequence).members;
-        assert_eq!(own.hsm().lacks_key_changes_of(other.hsm()), lacks, "{sequence}");
+        assert_eq!(!own.hsm().keys_behind(other.hsm()).is_empty(), lacks, "{sequence}");
     }
 }
 

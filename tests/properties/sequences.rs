@@ -162,7 +162,7 @@ impl Replay {
             }
             (["createUser", name], _) if member.world.has_user((UserType::Cu, name)) => {}
             (["createUser", name], _) => {
-                member.world.apply(vec![model::user(100 + self.steps, UserType::Cu, name)])
+                member.world.apply(vec![model::user(100 + self.steps, UserType::Cu, name)]);
             }
             (["lose", "key"], _) => member.world.apply(member.hsm().lose(&LostObject::Key(HANDLE)).unwrap()),
             (["lose", name], _) => {

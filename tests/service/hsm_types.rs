@@ -27,6 +27,26 @@ fn addresses(cluster: &Value) -> Vec<String> {
     hsms.map(|hsm| hsm["EniIp"].as_str().unwrap().to_owned()).collect()
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_hsm_copies_the_hsm_whose_users_changed_last_and_not_that_of_the_last_login() {
+    for changed in [0, 1] {
+        let mut fixture = Fixture::open().await;
+        let id = fixture.new_cluster().await;
+        let hsm = fixture.new_hsm(&id, "us-east-1a").await;
+        fixture.initialize(&id).await;
+        fixture.activate(hsm["EniIp"].as_str().unwrap()).await;
+        fixture.new_hsm(&id, "us-east-1b").await;
+        let both = addresses(&fixture.cluster(&id).await);
+        create_user(&fixture, &both[changed], "late").await;
+        fixture.reopen().await;
+        assert_eq!(users(&fixture, &both[1 - changed]).await, ["admin", "app_user"]);
+
+        let third = fixture.new_hsm(&id, "us-east-1a").await;
+
+        assert_eq!(users(&fixture, third["EniIp"].as_str().unwrap()).await, ["admin", "app_user", "late"]);
+    }
+}
+
 /// As AWS's guide warns, later changes must be copied from a cluster restored from the latest backup.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rollback_restores_the_state_before_the_change() {

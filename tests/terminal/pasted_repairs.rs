@@ -45,6 +45,11 @@ proptest! {
             }
         }
         let source = comparison.rsplit(' ').next().unwrap().parse().unwrap();
+        // Only this hint changes the source.
+        let hints = hints(&person.paste(&[&comparison]));
+        if let Some(hint) = hints.iter().find(|hint| hint.prose.contains("the newer credentials first")) {
+            person.follow(&Vec::from_iter(hint.commands.iter().map(String::as_str)));
+        }
         let before = family.state(source);
         prop_assert!((0..4).any(|_| person.repair(&family, &comparison)), "{}", person.session.everything());
         prop_assert_eq!(family.state(source), before);

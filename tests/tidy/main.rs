@@ -45,21 +45,6 @@ fn no_tool_writes_a_file_past_the_protection_of_private_keys() {
     }
 }
 
-/// That list mixes versions, records and timestamps. It is public, so the compiler cannot keep other files from it.
-#[test]
-fn only_one_file_uses_the_raw_entries_of_a_keys_history() {
-    let uses_field = |text: &str| {
-        let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
-        // The methods `versions()` and `earlier_versions()` do not count.
-        code.any(|line| line.split("versions").skip(1).any(|rest| !rest.starts_with(['(', '_'])))
-    };
-    let users = sources("crates/hsm/src").into_iter().filter(|(_, text)| uses_field(text));
-    assert_eq!(
-        Vec::from_iter(users.map(|(path, _)| path)),
-        [Path::new("crates/hsm/src/replication/history.rs")]
-    );
-}
-
 /// The readers of the crate `files` have a size limit.
 #[test]
 fn no_file_is_read_whatever_its_size() {

@@ -92,7 +92,7 @@ impl Context<'_> {
             data: data.clone(),
         };
         let encrypted = self.computed(computation, ComputationOutput::wrapped)?.clone();
-        Ok(Accepted::new(encrypted, key.encryption_events(*handle)))
+        Ok(Accepted::new(encrypted, self.hsm.keys.encryption_events(*handle, key)))
     }
 
     fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {

@@ -11,6 +11,7 @@ use super::hash::sha256;
 use super::{
     Accepted, Context, Decide, Hsm, Key, PasswordHash, Record, RuleError, RuleResult, User, Work, WorkOutput,
 };
+use protocol::compare::Stamps;
 use protocol::compare::{
     Fingerprint, KeyFingerprint, KeyFingerprints, PAGE, PrintKeys, PrintUsers, UserDetails, UserFingerprint,
     UserFingerprints,
@@ -37,7 +38,7 @@ impl Decide for PrintUsers {
             id: *id,
             user_type: user.user_type,
             name: user.name.as_str().to_owned(),
-            details: prints.next().map(|prints| details(user, *prints, context.hsm.credentials_stamp(*id))),
+            details: prints.next().map(|prints| details(user, *prints, context.hsm.stamps_of(*id))),
         };
         Ok(Accepted::read(UserFingerprints { family, users: users().map(row).collect() }))
     }
@@ -65,14 +66,14 @@ impl Decide for PrintKeys {
 
 /// Returns a user's details. `method` is the fingerprint of the password hash's algorithm, cost and salt, and
 /// `password` is the fingerprint of the whole hash.
-fn details(user: &User, (method, password): (Fingerprint, Fingerprint), stamp: u64) -> UserDetails {
+fn details(user: &User, (method, password): (Fingerprint, Fingerprint), stamps: Stamps) -> UserDetails {
     UserDetails {
         method,
         password,
         quorum_key: user.quorum_key.as_ref().map(|key| short_hash(&key.public_key.bytes())),
         second_factor: user.has_second_factor(),
         locked: user.is_locked_out(),
-        stamp,
+        stamps,
     }
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Material, PasswordHash, QuorumKey};
 use protocol::attribute::Attributes;
+use protocol::compare::Stamps;
 use protocol::key::KeyHandle;
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
@@ -55,9 +56,9 @@ pub struct CopiedUser {
     pub name: String,
     pub password: PasswordHash,
     pub quorum_key: Option<QuorumKey>,
-    /// The stamp of the credentials, which a [`CopiedObject`] encodes after the struct.
+    /// The stamps of the credentials, which a [`CopiedObject`] encodes after the struct.
     #[serde(skip)]
-    pub stamp: u64,
+    pub stamps: Stamps,
 }
 
 /// The serialized form. Only earlier releases wrote the variants before the last two.
@@ -69,7 +70,7 @@ enum Encoded {
     UnmodifiableKey(CopiedKey, Option<Arc<KeyTemplates>>),
     KeyWithProperties(CopiedKey, KeyProperties),
     Key { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
-    User(CopiedUser, u64),
+    User(CopiedUser, Stamps),
 }
 
 impl From<CopiedObject> for Encoded {
@@ -81,7 +82,7 @@ impl From<CopiedObject> for Encoded {
                 has_encrypted: key.has_encrypted,
                 key,
             },
-            CopiedObject::User(user @ CopiedUser { stamp, .. }) => Self::User(user, stamp),
+            CopiedObject::User(user @ CopiedUser { stamps, .. }) => Self::User(user, stamps),
         }
     }
 }
@@ -97,7 +98,7 @@ impl From<Encoded> for CopiedObject {
             Encoded::Key { key, properties, withdrawn, has_encrypted } => {
                 return Self::Key(CopiedKey { properties, withdrawn, has_encrypted, ..key });
             }
-            Encoded::User(user, stamp) => return Self::User(CopiedUser { stamp, ..user }),
+            Encoded::User(user, stamps) => return Self::User(CopiedUser { stamps, ..user }),
             Encoded::UnstampedUser(user) => return Self::User(user),
             Encoded::KeyWithProperties(key, properties) => (properties, key),
             Encoded::BareKey(key) => (implied(&key, None, false), key),

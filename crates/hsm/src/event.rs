@@ -16,6 +16,7 @@ use super::key_format;
 use super::mutual_tls::MutualTlsChange;
 use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, Record, SessionId, User};
 use protocol::attribute::{Attribute, Value};
+use protocol::compare::Stamps;
 use protocol::dots::Dots;
 use protocol::key::{KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
@@ -167,8 +168,10 @@ pub enum Event {
     KeyLost(KeyRef),
     /// A key has encrypted data for the first time.
     KeyHasEncrypted(KeyHandle),
-    /// A user's new credentials got this stamp, which tells on which HSM they are newer.
-    CredentialsStamped { id: UserId, stamp: u64 },
+    /// A user's credentials got these stamps, which tell on which HSM they are newer.
+    CredentialsStamped { id: UserId, stamps: Stamps },
+    /// A client changed a user, an M value or mutual TLS at this time.
+    AccountsChanged(u64),
 }
 
 impl Event {
@@ -181,6 +184,7 @@ impl Event {
 
     /// Returns whether the event outlives a restart. Only such events are stored.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "a table with a line for each event")]
     pub fn is_lasting(&self) -> bool {
         match self {
             Self::TokenIssued { .. }
@@ -222,6 +226,7 @@ impl Event {
             | Self::KeyLost(_)
             | Self::KeyHasEncrypted(_)
             | Self::CredentialsStamped { .. }
+            | Self::AccountsChanged(_)
             | Self::KeyTimestamped { .. }
             | Self::KeyReplicated { .. }
             | Self::DeletionsForgotten(_)

@@ -249,12 +249,13 @@ impl Decide for ShareKey {
             Sharing::Share => context.hsm.exceeds_shares(self, MAX_SHARED),
             Sharing::Unshare if self.users.iter().all(|user| key.shared_with.contains(user)) => false,
             Sharing::Unshare => return Err(Refusal::InvalidInput.into()),
+            Sharing::UnshareIfShared => false,
         };
         if is_public || !key.attributes.token || self.users.is_empty() || exceeds_limit {
             return Err(Refusal::InvalidInput.into());
         }
         context.hsm.check_shareable_with(&self.users, key.owner)?;
-        if self.sharing == Sharing::Unshare && context.hsm.needs_any_of(self.handle, key, &self.users) {
+        if self.sharing != Sharing::Share && context.hsm.needs_any_of(self.handle, key, &self.users) {
             return Err(Refusal::KeyQuorumNeedsUser.into());
         }
         let handle = self.handle;

@@ -54,6 +54,7 @@ impl Context<'_> {
     fn insert_under_new_handle(&self, copied: &CopiedKey) -> Insertion {
         let mut key = self.restricted(copied, None)?;
         self.check_not_older(&key)?;
+        key.has_encrypted |= self.hsm.records.get(copied.reference()).is_some_and(|it| it.has_encrypted());
         let left_out = self.left_out(copied)?;
         let kept: BTreeSet<_> =
             self.hsm.rights_of(&key).into_iter().filter(|right| !left_out.contains(right)).collect();
@@ -100,7 +101,7 @@ impl Context<'_> {
             }
         };
         if !matches!(outcome, InsertOutcome::Equal(_)) {
-            if present.is_some_and(|present| key.attributes.trusted && !present.attributes.trusted) {
+            if present.is_some() && (key.attributes.trusted || key.marks() != 0) {
                 self.hsm.keys.check_trustable(&key)?;
             }
             events.push(Event::KeyCreated { handle, key, session: None });

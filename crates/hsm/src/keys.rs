@@ -247,7 +247,9 @@ impl Keys {
         self.change(handle, |key| {
             match sharing {
                 Sharing::Share => key.shared_with.extend(users),
-                Sharing::Unshare => key.shared_with.retain(|user| !users.contains(user)),
+                Sharing::Unshare | Sharing::UnshareIfShared => {
+                    key.shared_with.retain(|user| !users.contains(user));
+                }
             }
             count_approval(key);
         });
@@ -327,7 +329,11 @@ impl Keys {
     /// Returns the keys that have the modulus of `key`, and those that [`decided`](Self::decided) finds for its value.
     /// This may include `key` itself, and duplicates.
     pub(super) fn related_to(&self, key: &Key) -> impl Iterator<Item = &Key> {
-        self.related.of(key).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
+        self.handles_related_to(key).filter_map(|handle| self.get(handle).ok()).map(Arc::as_ref)
+    }
+
+    pub(super) fn handles_related_to(&self, key: &Key) -> impl Iterator<Item = KeyHandle> {
+        self.related.of(key)
     }
 
     /// Returns the token keys and the session keys, but no provisional keys.

@@ -9,6 +9,7 @@
 //! the file of the same name. The directory `replication` joins the changes that different HSMs have made to a
 //! key, and `earlier` reads the data of releases before 2.0.0.
 
+mod accounts;
 mod approval;
 mod attestation;
 mod attribute;
@@ -68,6 +69,7 @@ mod zeroize;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use protocol::compare::Stamps;
 use protocol::device::Member;
 use protocol::message::{Round, Terms};
 use protocol::mutual_tls::MutualTls;
@@ -128,7 +130,7 @@ pub struct Hsm {
     /// The number of approvals (the M of M of N) that each quorum service, such as user management, requires.
     m_values: MValues,
     /// What replication knows of the token keys, and of deleted keys and users. The format of this struct predates
-    /// this field and those up to `credentials_stamps`, so a snapshot stores them separately. The later fields are not
+    /// this field and those up to `accounts_changed`, so a snapshot stores them separately. The later fields are not
     /// stored, and a restart clears them.
     #[serde(skip)]
     records: Records,
@@ -142,9 +144,11 @@ pub struct Hsm {
     /// When each user's sessions were last closed, in microseconds since the Unix epoch.
     #[serde(skip)]
     sessions_closed: OrdMap<UserId, u64>,
-    /// For each user, a number that is greater on the HSM whose credentials for that user were set later.
     #[serde(skip)]
-    credentials_stamps: OrdMap<UserId, u64>,
+    credentials_stamps: OrdMap<UserId, Stamps>,
+    /// When a client last changed a user, an M value or mutual TLS, in microseconds since the Unix epoch.
+    #[serde(skip)]
+    accounts_changed: u64,
     /// The keys that were changed or deleted on other HSMs while this HSM lacked them. A creation of such a key that
     /// arrives late must not undo that change.
     #[serde(skip)]
@@ -244,7 +248,8 @@ impl Hsm {
             Event::UserCreated { id, user } => self.insert_user(*id, user.clone()),
             Event::UserDeleted(id) | Event::UserLost(id) => self.remove_user(*id),
             Event::SharesEnded { name, dots } => self.end_shares(name, dots),
-            Event::CredentialsStamped { id, stamp } => drop(self.credentials_stamps.insert(*id, *stamp)),
+            Event::CredentialsStamped { id, stamps } => drop(self.credentials_stamps.insert(*id, *stamps)),
+            Event::AccountsChanged(time) => self.accounts_changed = *time,
             Event::PasswordChanged { id, user_type, password } => {
                 self.replace_password(*id, *user_type, password);
             }
@@ -356,12 +361,13 @@ impl Hsm {
             committed: IdempotencyCache::default(),
             audit: AuditHead::default(),
             m_values: self.m_values,
-            records: self.records.without_tombstones(),
+            records: self.records.all_settled(),
             certificates: self.certificates.clone(),
             mutual_tls: self.mutual_tls.clone(),
             cluster_type: self.cluster_type,
             sessions_closed: self.sessions_closed.clone(),
             credentials_stamps: self.credentials_stamps.clone(),
+            accounts_changed: self.accounts_changed,
             fences: Recent::default(),
             sessions: Sessions::default(),
             tokens: Tokens::default(),

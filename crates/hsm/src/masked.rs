@@ -76,7 +76,7 @@ impl Decide for ExtractUser {
             name: user.name.as_str().to_owned(),
             password: user.password.clone(),
             quorum_key: user.quorum_key.clone(),
-            stamp: context.hsm.credentials_stamp(self.id),
+            stamps: context.hsm.stamps_of(self.id),
         };
         masked(CopiedObject::User(copied), context.env)
     }
@@ -143,7 +143,7 @@ impl Decide for InsertUser {
             CopiedObject::User(copied) => copied,
             CopiedObject::Key(_) => return Err(Refusal::MaskedObjectInvalid.into()),
         };
-        let CopiedUser { user_type, name, password, quorum_key, stamp } = copied.clone();
+        let CopiedUser { user_type, name, password, quorum_key, stamps } = copied.clone();
 
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
@@ -153,20 +153,23 @@ impl Decide for InsertUser {
         let Ok((id, present)) = found else {
             let id = context.new_user_id(user_type, &name)?;
             let user = User::new(user_type, UserName::parse(&name)?, password).with_quorum_key(quorum_key);
-            let events = vec![Event::UserCreated { id, user }, Event::CredentialsStamped { id, stamp }];
+            let events = vec![Event::UserCreated { id, user }, Event::CredentialsStamped { id, stamps }];
             return Ok(Accepted::new(InsertOutcome::Created(id), events));
         };
 
-        let mut differences = list_differences([
-            (present.password != password, Difference::Password),
-            (present.quorum_key != quorum_key, Difference::QuorumKey),
+        let password_differs = present.password != password;
+        let key_differs = present.quorum_key != quorum_key;
+        let differences = list_differences([
+            (password_differs, Difference::Password),
+            (key_differs, Difference::QuorumKey),
+            (
+                context.hsm.stamps_of(id).has_newer(stamps, password_differs, key_differs),
+                Difference::NewerCredentials,
+            ),
         ]);
         match self.existing {
             _ if differences.is_empty() => Ok(Accepted::read(InsertOutcome::Equal(id))),
             OnConflict::Compare | OnConflict::Commit => {
-                differences.extend(
-                    (context.hsm.credentials_stamp(id) > stamp).then_some(Difference::NewerCredentials),
-                );
                 Ok(Accepted::read(InsertOutcome::Differs(id, differences)))
             }
             OnConflict::Refuse => Err(Refusal::CopyDiffers.into()),
@@ -175,7 +178,7 @@ impl Decide for InsertUser {
                 let events = vec![
                     Event::PasswordChanged { id, user_type, password },
                     Event::QuorumKeySet { id, key: quorum_key },
-                    Event::CredentialsStamped { id, stamp },
+                    Event::CredentialsStamped { id, stamps },
                 ];
                 Ok(Accepted::new(InsertOutcome::Replaced(id), events))
             }

@@ -21,6 +21,7 @@ use super::Hsm;
 use super::replication::Records;
 use super::stored_certificate::StoredCertificates;
 use protocol::ClusterType;
+use protocol::compare::Stamps;
 use protocol::key::KeyHandle;
 use protocol::key_properties::KeyProperties;
 use protocol::mutual_tls::MutualTls;
@@ -46,7 +47,8 @@ enum Section {
     Certificates(StoredCertificates, OrdMap<CertificateId, u32>),
     MutualTls(MutualTls),
     Records(Records),
-    CredentialsStamps(OrdMap<UserId, u64>),
+    CredentialsStamps(OrdMap<UserId, Stamps>),
+    AccountsChanged(u64),
 }
 
 /// An error from decoding stored events or a snapshot.
@@ -70,6 +72,7 @@ impl Hsm {
             Section::MutualTls(self.mutual_tls.clone()),
             Section::Records(self.records.clone()),
             Section::CredentialsStamps(self.credentials_stamps.clone()),
+            Section::AccountsChanged(self.accounts_changed),
         ];
         (self, sections)
     }
@@ -90,6 +93,7 @@ impl Hsm {
                 Section::MutualTls(mutual_tls) => hsm.mutual_tls = mutual_tls,
                 Section::Records(records) => hsm.records = records,
                 Section::CredentialsStamps(stamps) => hsm.credentials_stamps = stamps,
+                Section::AccountsChanged(time) => hsm.accounts_changed = time,
             }
         }
         hsm.show_marks_of_encryption();

@@ -69,6 +69,15 @@ impl Hsm {
         ids.into_iter().filter_map(|id| Some((*id, self.offer_certificate(*id)?.version()))).collect()
     }
 
+    /// Returns whether replication from another member would add, change or remove a certificate of this HSM.
+    #[must_use]
+    pub fn is_behind_in_certificates(&self, other: &Self) -> bool {
+        let own = self.certificate_versions();
+        other.certificate_versions().iter().any(|(id, version)| {
+            own.get(id) < Some(version) && self.certificates.all.get(id) != other.certificates.all.get(id)
+        })
+    }
+
     /// Returns a certificate for replication, or `None` if this HSM never had it.
     #[must_use]
     pub fn offer_certificate(&self, id: CertificateId) -> Option<OfferedCertificate> {

@@ -98,12 +98,18 @@ impl Keys {
             || self.is_value_marked(&key.material.fingerprint)
             || self.related_to(key).any(Key::shows_trust)
     }
-}
 
-impl Key {
-    /// Returns the event that records this key's first encryption of data. `handle` is the key's own.
-    pub(super) fn encryption_events(&self, handle: KeyHandle) -> Vec<Event> {
-        if self.has_encrypted { Vec::new() } else { vec![Event::KeyHasEncrypted(handle)] }
+    /// Returns the events that record a key's first encryption of data. The related keys get the mark too, because they
+    /// may outlive the key. Only for a token key are all keys searched, since session keys come and go by thousands.
+    pub(super) fn encryption_events(&self, handle: KeyHandle, key: &Key) -> Vec<Event> {
+        if key.has_encrypted {
+            return Vec::new();
+        }
+        let mut related: BTreeSet<_> = self.handles_related_to(key).chain([handle]).collect();
+        if key.attributes.token {
+            related.extend(self.all().filter(|(_, other)| other.has_value_of(key)).map(|(handle, _)| handle));
+        }
+        related.into_iter().map(Event::KeyHasEncrypted).collect()
     }
 }
 

@@ -10,6 +10,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
+use protocol::compare::Stamps;
 use protocol::second_factor::Purpose;
 use protocol::user::MAX_USERS;
 use protocol::user::{
@@ -287,8 +288,7 @@ impl Hsm {
         self.users.insert(id, user);
     }
 
-    /// Returns the stamp of a user's credentials, or 0 if they date from a release without stamps.
-    pub(super) fn credentials_stamp(&self, id: UserId) -> u64 {
+    pub(super) fn stamps_of(&self, id: UserId) -> Stamps {
         self.credentials_stamps.get(&id).copied().unwrap_or_default()
     }
 

@@ -166,7 +166,8 @@ impl Decide for WrapHost {
         if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
-        Ok(Accepted { events: wrapping.encryption_events(self.wrapping), ..wrap_host(self, context)? })
+        let events = context.hsm.keys.encryption_events(self.wrapping, wrapping);
+        Ok(Accepted { events, ..wrap_host(self, context)? })
     }
 }
 

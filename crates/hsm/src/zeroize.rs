@@ -2,7 +2,7 @@
 //! by copying another member. An HSM that is zeroized or rejoins keeps its identity and continues its audit log.
 
 use super::audit::{NO_SESSION, Opcode};
-use super::{AuditedCommand, Event, Hsm, Identity, User};
+use super::{AuditedCommand, Event, Hsm, Identity};
 
 /// The opcode of the audit record of a zeroization. This project chose the number, which is not one of AWS's.
 const ZEROIZE: Opcode = Opcode(0x1009);
@@ -30,7 +30,7 @@ impl Hsm {
     }
 
     /// Returns a new member for this HSM's cluster, with this HSM's users and keys. Unlike a [clone](Self::clone_as),
-    /// the new member has the tombstones of the deleted keys.
+    /// the new member still offers the tombstones that other members may lack.
     #[must_use]
     pub fn new_member(&self, identity: Identity) -> Self {
         Self { records: self.records.clone(), ..self.clone_as(identity) }
@@ -46,22 +46,6 @@ impl Hsm {
         hsm.reboots = self.reboots;
         hsm.apply(&record);
         (hsm, record)
-    }
-
-    /// Returns whether both HSMs have the same users and credentials, and the same quorum and mutual TLS
-    /// settings. User IDs and failure counts may differ between members, and are ignored.
-    #[must_use]
-    pub fn has_accounts_of(&self, other: &Self) -> bool {
-        let is_on_other = |user: &User| {
-            let found = other.find_user(user.user_type, user.name.as_str());
-            found.is_ok_and(|(_, found)| {
-                found.password == user.password && found.quorum_key == user.quorum_key
-            })
-        };
-        self.users.len() == other.users.len()
-            && self.users.values().all(is_on_other)
-            && self.m_values == other.m_values
-            && self.mutual_tls == other.mutual_tls
     }
 
     /// Returns the next audit record, for a command that the owner of the HSM's host ran instead of a client.

@@ -56,9 +56,26 @@ pub struct UserDetails {
     pub second_factor: bool,
     /// Whether the user is locked out.
     pub locked: bool,
-    /// A number that is greater for the credentials that were set later, or 0 if they date from before release 2.0.0.
-    /// Equal credentials may have different numbers.
-    pub stamp: u64,
+    /// When the password and the key were set. Equal credentials may have different stamps.
+    pub stamps: Stamps,
+}
+
+/// For each of a user's two credentials, a number that is greater on the HSM on which it was set later. The number is 0
+/// if the credential dates from before release 2.0.0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stamps {
+    /// The stamp of the password.
+    pub password: u64,
+    /// The stamp of the key for approvals or as a second factor, or of that key's absence.
+    pub key: u64,
+}
+
+impl Stamps {
+    /// Returns whether either credential both differs from that of `other`, and was set later.
+    #[must_use]
+    pub fn has_newer(self, other: Self, password_differs: bool, key_differs: bool) -> bool {
+        (password_differs && self.password > other.password) || (key_differs && self.key > other.key)
+    }
 }
 
 /// Requests the fingerprints of token keys: a CU's own, or all for a CO or the AU.

@@ -187,8 +187,10 @@ impl RequestMetadata for SetKeyQuorum {
 pub enum Sharing {
     /// Grants it.
     Share,
-    /// Revokes it.
+    /// Revokes it. An HSM that lacks the share refuses that.
     Unshare,
+    /// Revokes it even if this HSM lacks the share, so that a share which another member has granted ends too.
+    UnshareIfShared,
 }
 
 /// Lists the keys of one user, or of all users.

@@ -13,6 +13,7 @@ pub mod frame;
 pub mod identity;
 pub mod keepalive;
 pub mod link;
+pub mod listening;
 mod no_sigpipe;
 mod path;
 pub mod pem_file;

@@ -196,7 +196,7 @@ pub(super) fn run(command: Command) -> Result<(), HsmdError> {
             new.host = host;
             new.port = port;
             new.node_id = node_id;
-            new.donor = member;
+            new.source = member;
             next::print_member_steps(&roster::add(&dir.path, &new)?)
         }
         Command::RemoveMember { dir, name } => remove_member(&dir.path, &name),

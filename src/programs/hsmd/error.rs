@@ -16,6 +16,7 @@ use hsmd::provisioning::initialize::InitializeError;
 use hsmd::provisioning::member_list::MemberDefect;
 use hsmd::provisioning::restore::RestoreError;
 use hsmd::provisioning::roster::RosterError;
+use hsmd::provisioning::source::{Gaps, REPAIR};
 use hsmd::provisioning::unlock::UnlockError;
 use hsmd::provisioning::zeroize::ZeroizeError;
 use hsmd::storage::directory::DirectoryError;
@@ -41,8 +42,18 @@ pub(super) enum HsmdError {
     DefectiveBackup(PathBuf, BackupDefect),
     #[error("{path}: {1}", path = .0.display())]
     DefectiveMember(PathBuf, BackupDefect),
-    #[error("{} and {} have different users, and the backup has those of the first; back up the second too; compareHSM shows the difference", .0.display(), .1.display())]
-    UsersDiffer(PathBuf, PathBuf),
+    #[error(
+        "the backup is incomplete, because {0}
+{REPAIR}
+Until then, back up those members too, each by its own directory"
+    )]
+    IncompleteBackup(Gaps),
+    #[error(
+        "{}: did not exist, so it now has a new key, and an earlier copy of that file does not open this backup; save \
+         the new key, or copy the earlier one back and back up again; for a first backup, pass --new-key",
+        .0.display()
+    )]
+    NewBackupKey(PathBuf),
     #[error("no backup was written, because no member can be read")]
     NoBackup,
     #[error(
@@ -75,6 +86,8 @@ pub(super) enum HsmdError {
     MemberRunning(PathBuf),
     #[error("not running: {}", .0.join(", "))]
     NotRunning(Vec<String>),
+    #[error("not healthy: {}", .0.join(", "))]
+    Unhealthy(Vec<String>),
     #[error("not started: {}", .0.join(", "))]
     NotStarted(Vec<String>),
     #[error(

@@ -55,7 +55,6 @@ use tracing_subscriber::filter::LevelFilter;
 
 use self::error::HsmdError;
 use self::log::{LogFormat, report};
-use self::path_argument::{NewFile, PathArgument};
 use super::generate::{Artifact, ManualSection, generate};
 use super::usage::{remove_value_tip, replace_tip};
 use crate::ui::{self, Stream};
@@ -84,6 +83,7 @@ Exit codes:
   0  success; for `run` and `service`, stopped by SIGTERM or SIGINT; for `run`, also by `stop`
   1  failure
   2  usage error
+  3  for `status`, all HSMs run, but one is not healthy
 `exec` exits with the exit code of its program.";
 
 #[derive(Subcommand)]
@@ -141,11 +141,14 @@ enum Command {
         #[arg(long, value_name = "SECONDS", default_value_t = 60)]
         timeout: u64,
     },
-    /// Show which HSMs are running
-    #[command(after_help = status::LIMITS)]
+    /// Show which HSMs are running, and whether they are healthy
+    #[command(after_help = status::DETAILS)]
     Status {
         /// Cluster directory, or the data directory of one HSM
         dir: PathBuf,
+        /// Print one JSON object per line
+        #[arg(long)]
+        json: bool,
     },
     /// Emulate the CloudHSM API for `aws cloudhsmv2` and the AWS SDKs, until SIGTERM or SIGINT
     Service(service::ServiceArguments),
@@ -156,15 +159,7 @@ enum Command {
     #[command(after_help = fault::FAULTS)]
     Fault(fault::FaultArguments),
     /// Write an encrypted backup of a cluster or of one HSM, running or stopped
-    Backup {
-        /// Cluster directory, or the data directory of one HSM
-        dir: PathBuf,
-        #[command(flatten)]
-        out: PathArgument<NewFile>,
-        /// Encryption key file, created if it does not exist [default: the backup's path plus .key]
-        #[arg(long)]
-        key_file: Option<PathBuf>,
-    },
+    Backup(backup::BackupArguments),
     /// Bring a cluster back from its backup, with as many HSMs at the same addresses
     Restore(restore::RestoreArguments),
     /// Verify a backup without restoring it
@@ -235,7 +230,7 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
             if let Some(stream) = copy {
                 report(&error, format, stream);
             }
-            ExitCode::FAILURE
+            if matches!(error, HsmdError::Unhealthy(_)) { ExitCode::from(3) } else { ExitCode::FAILURE }
         }
     }
 }
@@ -254,7 +249,7 @@ fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
     match command {
         Command::Init { dir, listen, node_id } => init_single_hsm(&dir, listen, node_id),
         Command::Cluster(command) => cluster::run(command),
-        Command::Backup { dir, out, key_file } => backup::run(&dir, &out.path, key_file.as_deref()),
+        Command::Backup(arguments) => backup::run(&arguments),
         Command::Restore(arguments) => restore::run(&arguments),
         Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
         Command::Start { dir } => start::run(&dir, format),
@@ -263,7 +258,7 @@ fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
             run(&dir, Options { listen, metrics, faults, no_replication, is_detached })
         }
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
-        Command::Status { dir } => status::run(&dir),
+        Command::Status { dir, json } => status::run(&dir, json),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::run(&fault),

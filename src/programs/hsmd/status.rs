@@ -1,9 +1,13 @@
-//! `hsmd status`: shows which HSMs of a directory are running.
+//! `hsmd status`: shows which HSMs of a directory are running, and whether those are healthy.
 
 use std::path::Path;
+use std::thread;
+
+use serde::Serialize;
 
 use files::unreadable;
 use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
+use hsmd::serving::control::ailment;
 use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{DirectoryError, member_number};
 use protocol::device::Member;
@@ -12,48 +16,67 @@ use super::error::HsmdError;
 use super::print;
 use crate::hsms::dev::temporary_sockets;
 
-pub(super) const LIMITS: &str = "\
-The exit code is 0 if all HSMs run, and otherwise 1.
-This is no health check: it sends no request, so an HSM that hangs counts as running.
-For the HSMs' health, see `hsmd run --metrics`.";
+pub(super) const DETAILS: &str = "\
+The exit code is 0 if all HSMs run and are healthy, and 1 if one is stopped or damaged.
+It is 3 if all run, but one does not respond or refuses changes.";
 
-pub(super) fn run(dir: &Path) -> Result<(), HsmdError> {
-    let mut rows = vec![["HSM", "NODE", "ADDRESS", "STATE"].map(str::to_owned)];
+/// The status of one HSM, which is also its JSON object.
+#[derive(Serialize)]
+struct Row {
+    hsm: String,
+    node_id: Option<u32>,
+    address: Option<String>,
+    /// `running`, `stopped`, `missing`, `replaced` or `unknown`.
+    state: &'static str,
+    /// What is wrong besides the state.
+    problem: Option<String>,
+}
+
+pub(super) fn run(dir: &Path, json: bool) -> Result<(), HsmdError> {
+    let members = list_members(dir)?;
+    // An HSM that hangs takes seconds to find out, so all are asked at once.
+    let ailments: Vec<_> = thread::scope(|scope| {
+        let probes = Vec::from_iter(members.iter().map(|hsm| scope.spawn(|| ailment(&hsm.directory))));
+        probes.into_iter().map(|probe| probe.join().ok().flatten()).collect()
+    });
+
+    let mut rows = Vec::new();
     let mut errors = Vec::new();
     let mut stopped = Vec::new();
-    for hsm in list_members(dir)? {
-        let state = match (&hsm.settings, is_served(&hsm.directory)) {
-            (Err(MemberDefect::Missing(_)), _) => "missing",
-            (Err(MemberDefect::Foreign(_)), _) => "replaced by another cluster's HSM",
+    let mut ailing = Vec::new();
+    for (hsm, ailment) in members.into_iter().zip(ailments) {
+        let damaged = || Some("its settings are damaged".to_owned());
+        let (state, problem) = match (&hsm.settings, is_served(&hsm.directory)) {
+            (Err(MemberDefect::Missing(_)), _) => ("missing", None),
+            (Err(MemberDefect::Foreign(_)), _) => ("replaced", None),
             (_, Err(error)) => {
                 errors.push(DirectoryError::from(unreadable(&hsm.directory)(error)).into());
-                "unknown"
+                ("unknown", None)
             }
-            (Err(_), Ok(true)) => "running, but its settings are damaged",
-            (Err(_), Ok(false)) => "stopped, and its settings are damaged",
-            (Ok(_), Ok(true)) => "running",
+            (Err(_), Ok(true)) => ("running", damaged()),
+            (Err(_), Ok(false)) => ("stopped", damaged()),
+            (Ok(_), Ok(true)) => {
+                ailing.extend(ailment.map(|_| hsm.name()));
+                ("running", ailment.map(|ailment| ailment.to_string()))
+            }
             (Ok(_), Ok(false)) => {
                 stopped.push(hsm.name());
-                if hsm.is_address_in_use() { "stopped, but its address is in use" } else { "stopped" }
+                ("stopped", hsm.is_address_in_use().then(|| "its address is in use".to_owned()))
             }
         };
-        rows.push(row(&hsm, state));
+        let node_id = hsm.entry.as_ref().map(|member| member.node_id);
+        let address = hsm.entry.as_ref().map(|member| address(&hsm, member));
+        rows.push(Row { hsm: hsm.name(), node_id, address, state, problem });
         errors.extend(hsm.settings.err().map(HsmdError::from));
     }
 
-    print(&table(&rows))?;
+    let json_line = |row| format!("{}\n", serde_json::json!(row));
+    print(&if json { rows.iter().map(json_line).collect() } else { table(&rows) })?;
     if !stopped.is_empty() {
         errors.push(HsmdError::NotRunning(stopped));
     }
-    HsmdError::of_all(errors)
-}
-
-fn row(hsm: &ListedMember, state: &str) -> [String; 4] {
-    let [node, address] = match &hsm.entry {
-        Some(member) => [member.node_id.to_string(), address(hsm, member)],
-        None => ["?", "?"].map(str::to_owned),
-    };
-    [hsm.name(), node, address, state.to_owned()]
+    HsmdError::of_all(errors)?;
+    if ailing.is_empty() { Ok(()) } else { Err(HsmdError::Unhealthy(ailing)) }
 }
 
 /// Returns the address at which clients reach an HSM. Under `hsmd exec`, the member's own address is only a name, and
@@ -66,11 +89,30 @@ fn address(hsm: &ListedMember, member: &Member) -> String {
     }
 }
 
-fn table(rows: &[[String; 4]]) -> String {
+fn table(rows: &[Row]) -> String {
+    let header = ["HSM", "NODE", "ADDRESS", "STATE"].map(str::to_owned);
+    let rows = Vec::from_iter([header].into_iter().chain(rows.iter().map(Row::cells)));
     let name_width = rows.iter().map(|[name, ..]| name.len()).max().unwrap_or_default();
     let address_width = rows.iter().map(|[.., address, _]| address.len()).max().unwrap_or_default();
     let line = |[name, node, address, state]: &[String; 4]| {
         format!("{name:name_width$}  {node:5} {address:address_width$}  {state}\n")
     };
     rows.iter().map(line).collect()
+}
+
+impl Row {
+    fn cells(&self) -> [String; 4] {
+        let state = match (self.state, &self.problem) {
+            ("replaced", _) => "replaced by another cluster's HSM".to_owned(),
+            (state, Some(problem)) => format!("{state}, but {problem}"),
+            (state, None) => state.to_owned(),
+        };
+        let or_unknown = |value: Option<String>| value.unwrap_or_else(|| "?".to_owned());
+        [
+            self.hsm.clone(),
+            or_unknown(self.node_id.map(|id| id.to_string())),
+            or_unknown(self.address.clone()),
+            state,
+        ]
+    }
 }

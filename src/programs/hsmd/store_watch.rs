@@ -4,11 +4,12 @@
 //! directory is gone, `hsmd stop` could not even reach the HSM.
 
 use std::fs::File;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::Duration;
 
 use files::unreadable;
-use hsmd::storage::directory::{DirectoryError, STORE};
+use hsmd::storage::directory::{DirectoryError, SETTINGS, STORE};
 use rustix::fs::{AtFlags, statat};
 use rustix::io::Errno;
 use tokio::time::sleep;
@@ -22,11 +23,16 @@ const TIME_FOR_RM: Duration = Duration::from_millis(100);
 pub(super) struct StoreWatch {
     /// The HSM's directory. It is kept open, because it may be renamed, and another directory may take its path.
     directory: File,
+    /// `None` if the store cannot be opened, in which case the HSM does not start.
+    store: Option<File>,
 }
 
 impl StoreWatch {
     pub(super) fn open(hsm: &Path) -> Result<Self, DirectoryError> {
-        Ok(Self { directory: File::open(hsm).map_err(unreadable(hsm))? })
+        Ok(Self {
+            directory: File::open(hsm).map_err(unreadable(hsm))?,
+            store: File::open(hsm.join(STORE)).ok(),
+        })
     }
 
     /// Waits until the directory has no store any more.
@@ -37,8 +43,15 @@ impl StoreWatch {
         sleep(TIME_FOR_RM).await;
     }
 
-    /// Only "no such file" counts. After any other error, such as a missing permission, the store may still exist.
+    /// A store that was only renamed still gets the changes. But if the settings are gone too, the directory is being
+    /// deleted, and the store's other name is a hard link, as in a backup.
     fn is_deleted(&self) -> bool {
-        matches!(statat(&self.directory, STORE, AtFlags::empty()), Err(Errno::NOENT))
+        // Only "no such file" counts. After any other error, such as a missing permission, the file may still exist.
+        let lacks = |name: &str| matches!(statat(&self.directory, name, AtFlags::empty()), Err(Errno::NOENT));
+        lacks(STORE) && (lacks(SETTINGS) || self.store.as_ref().is_none_or(has_no_name))
     }
+}
+
+fn has_no_name(file: &File) -> bool {
+    file.metadata().is_ok_and(|metadata| metadata.nlink() == 0)
 }

@@ -5,12 +5,12 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{io, thread};
 
 use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{hsm_directories, present_hsm_directories, read_settings};
-use tokio::net::TcpSocket;
+use wire::listening::is_in_use;
 
 use super::output::report;
 use hsmd::provisioning::RESCUE_FIRST;
@@ -29,7 +29,7 @@ pub(super) fn wait_for_addresses_of(dir: &Path) {
     let deadline = Instant::now() + TIMEOUT;
     for hsm in hsm_directories(dir).unwrap_or_else(|_| present_hsm_directories(dir)) {
         if let Ok(settings) = read_settings(&hsm) {
-            wait_until(deadline, || is_free(settings.listen) || is_served(&hsm).unwrap_or(true));
+            wait_until(deadline, || !is_in_use(settings.listen) || is_served(&hsm).unwrap_or(true));
         }
     }
 }
@@ -55,7 +55,7 @@ pub(super) fn warn_if_stopped_but_taken(hsms: &[PathBuf]) {
 }
 
 pub(super) fn is_address_taken(hsm: &Path) -> bool {
-    read_settings(hsm).is_ok_and(|settings| !is_free(settings.listen))
+    read_settings(hsm).is_ok_and(|settings| is_in_use(settings.listen))
 }
 
 /// Calls `create`. If that fails because an address is taken, and the address becomes free before the timeout, calls it
@@ -68,7 +68,7 @@ pub(super) fn retry_when_free<T, E>(
     loop {
         let result = create();
         let Some(address) = result.as_ref().err().and_then(address_of) else { return result };
-        if !wait_until(deadline, || is_free(address)) {
+        if !wait_until(deadline, || !is_in_use(address)) {
             return result;
         }
     }
@@ -83,17 +83,4 @@ fn wait_until(deadline: Instant, condition: impl Fn() -> bool) -> bool {
         thread::sleep(POLL_INTERVAL);
     }
     false
-}
-
-/// Returns whether no program listens at an address. An address that this host lacks counts as free, because waiting
-/// would not help.
-pub(super) fn is_free(address: SocketAddr) -> bool {
-    !bind_without_listening(address).is_err_and(|error| error.kind() == io::ErrorKind::AddrInUse)
-}
-
-/// The socket does not listen, so no client connects to it, and an HSM can still bind the address at the same time.
-fn bind_without_listening(address: SocketAddr) -> io::Result<()> {
-    let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)
 }

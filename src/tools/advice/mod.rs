@@ -32,5 +32,5 @@ pub(crate) use start::{start_advice, start_advice_after};
 pub(crate) use tilde::tilde_hint;
 pub(crate) use trust::{TrustAdvice, trust_advice};
 pub(crate) use user_copy::{
-    Passwords, has_newer_credentials, has_same_credentials, stays_locked, user_changes,
+    Passwords, has_newer_credentials, has_same_credentials, stays_locked, supersedes, user_changes,
 };

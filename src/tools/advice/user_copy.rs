@@ -13,9 +13,16 @@ pub(crate) fn has_same_credentials(one: &UserDetails, other: &UserDetails) -> bo
         == (other.password, other.quorum_key, other.second_factor)
 }
 
-/// Returns whether `one` has other credentials than `other`, which were set later.
+/// Returns whether `one` has another password or another key than `other`, which was set later. That can be true both
+/// ways, if one has the newer password, and the other the newer key.
 pub(crate) fn has_newer_credentials(one: &UserDetails, other: &UserDetails) -> bool {
-    one.stamp > other.stamp && !has_same_credentials(one, other)
+    let key_differs = (one.quorum_key, one.second_factor) != (other.quorum_key, other.second_factor);
+    one.stamps.has_newer(other.stamps, one.password != other.password, key_differs)
+}
+
+/// Returns whether a copy from `one` to `other` would bring something newer, and replace nothing newer.
+pub(crate) fn supersedes(one: &UserDetails, other: &UserDetails) -> bool {
+    has_newer_credentials(one, other) && !has_newer_credentials(other, one)
 }
 
 /// Returns whether a copy leaves the user locked on the destination, although the user can log in on the source. A

@@ -79,7 +79,6 @@ fn no_file_is_encrypted_with_a_key_that_will_never_decrypt_it() {
         2,
         "kmu genSymKey -t 31 -s 32 -l wrapping
         openssl rand -out data 32; openssl ecparam -name prime256v1 -genkey -noout -out ec.pem
-        kmu aesWrapUnwrap -m 1 -f data -w 6 -out wrapped
         for trust in 1 0; do
             co \"setAttribute 6 134 $trust\"
             ends 1 'use imSymKey or importPrivateKey' kmu aesWrapUnwrap -m 1 -f data -w 6 -out never

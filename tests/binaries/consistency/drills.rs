@@ -69,7 +69,7 @@ fn the_temporary_key_of_an_rsa_aes_wrap_decrypts_on_no_hsm() {
     let temporary = unwrap("temporary", 8);
     assert!(!decrypts(&temporary));
     execute(format!("wrapKey -k {temporary} -w 6 -m 7 -noheader -out {}", file("again")));
-    execute(format!("deleteKey -k {temporary}"));
+    singlecmd(&cluster, &format!("deleteKey -k {temporary}")).with_code(1);
     cluster.write_servers(&servers[1..]);
     assert!(!decrypts(&unwrap("again", 7)));
     assert!(decrypts(&unwrap("data", 7)));

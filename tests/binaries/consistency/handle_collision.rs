@@ -45,15 +45,8 @@ fn assert_repaired(holders: &[u32], others: &[u32]) {
     daemons.retain(|(node, _)| others.contains(node));
     singlecmd(&cluster, "deleteKey -k 6").with_code(1);
     daemons.extend(start(&cluster, holders));
-    // The deletion must have had its chance to reach the wanted key.
-    for (_, daemon) in daemons.iter().filter(|(node, _)| holders.contains(node)) {
-        daemon.wait_for_log("changed on both HSMs: it stays as it is");
-    }
 
-    for node in others {
-        run_as_co(&cluster, &format!("server {source}\nsyncKey 6 {node}\ny")).with_code(0);
-    }
-    run_as_co(&cluster, "compareHSM").with_code(0);
+    wait_until(|| run_as_co(&cluster, "compareHSM").code == Some(0));
     assert_eq!(key_listings(&cluster), [wanted.as_str(); 3]);
 }
 

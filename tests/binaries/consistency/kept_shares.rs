@@ -83,6 +83,14 @@ fn a_revocation_outlasts_a_change_on_all_servers() {
 }
 
 #[test]
+fn if_shared_ends_a_share_that_has_not_arrived_yet() {
+    let mut family = family();
+    as_alice(&family, "server 2\nshareKey 6 bob 1\nserver 3\nshareKey 6 bob 0 -ifShared");
+    replicate(&mut family);
+    assert_eq!(servers_sharing_with(&family, "bob"), [0, 1]);
+}
+
+#[test]
 fn a_copy_with_another_id_is_named() {
     let family = Family::start();
     for user in ["carol", "77", "dave", "erin"] {

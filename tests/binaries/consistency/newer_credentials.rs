@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 use testutils::family::Family;
+use testutils::process::{console, run};
 
 /// Returns a family in which only server 1 has alice's new password.
 fn family() -> Family {
@@ -24,8 +25,15 @@ fn compare_hsm_marks_the_newer_credentials_and_its_repair_copies_them() {
     let family = family();
     let plan = family.clusters[0].path("plan.txt");
 
-    let output = family.play(&format!("compareHSM 0 {}", plan.display())).with_code(4).stdout;
+    let compared = family.play(&format!("compareHSM 0 {}", plan.display())).with_code(4);
+    let output = compared.stdout;
 
+    assert!(
+        compared.stderr.contains("newer credentials first: server 1, then syncUser 3 0,"),
+        "{}",
+        compared.stderr
+    );
+    assert!(!compared.stderr.contains("put back"), "{}", compared.stderr);
     assert!(output.contains("servers 0,2,3: credentials A; server 1: credentials B, newer\n"), "{output}");
     family.play(&fs::read_to_string(plan).unwrap()).with_code(0);
     assert_eq!(servers_with_new_password(&family), [0, 1, 2, 3]);
@@ -79,4 +87,21 @@ fn a_stamp_is_no_difference_by_itself() {
     let family = family();
     family.play("server 1\nchangePswd CU alice crypto123").with_code(0);
     family.play("compareHSM\nserver 0\nsyncHSM all").with_code(0);
+}
+
+#[test]
+fn a_newer_key_for_approvals_does_not_make_an_old_password_newer() {
+    let family = family();
+    let directory = family.clusters[0].path("");
+    let sign = ["sign", "--officer", "alice", "--public-key", "alice.pub", "alice.reg"];
+    run(console(&sign).current_dir(&directory), "").with_code(0);
+    let [token, signed, public] =
+        ["reg", "reg.sig", "pub"].map(|end| format!("{}/alice.{end}", directory.display()));
+    let register = format!("registerQuorumPubKey CU alice {token} {signed} {public}");
+    family.play_with(&[], &format!("server 0\nloginHSM CU alice crypto123\n{register}\n")).with_code(0);
+
+    let output = family.play("compareHSM 1").with_code(4).stdout;
+    assert!(!output.contains(", newer") && !output.contains("To copy the newer"), "{output}");
+    family.play("server 0\nsyncHSM 1").with_code(4);
+    assert_eq!(servers_with_new_password(&family), [1]);
 }

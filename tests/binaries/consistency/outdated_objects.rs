@@ -1,7 +1,7 @@
 //! A masked object in a file gives back no right that its key has lost since.
 
 use testutils::cluster::{Cluster, PASSWORD};
-use testutils::process::{Exited, kmu, run, utf8};
+use testutils::process::{Exited, console, kmu, run, utf8};
 
 const LACKS: &str = "The new key lacks";
 
@@ -68,4 +68,21 @@ fn a_withdrawn_permission_is_left_out() {
     let output =
         cluster.play(&format!("loginHSM CU alice {PASSWORD}\ngetAttribute 7 261\n")).with_code(0).stdout;
     assert_eq!(output.matches("OBJ_ATTR_DECRYPT\n0x00000000\n").count(), 2, "{output}");
+}
+
+/// Until the HSMs have replicated, only the one that has encrypted knows of that.
+#[test]
+fn no_answer_trusts_a_key_that_has_encrypted_on_one_server() {
+    let cluster = cluster();
+    std::fs::write(cluster.path("../data"), [7; 16]).unwrap();
+    key_tool(&cluster, "alice", "aesWrapUnwrap -w 6 -f data -m 1 -out encrypted").with_code(0);
+
+    let mut ignoring = console(&[utf8(&cluster.config()), "--yes", "--on-refusal", "ignore"]);
+    let lines = format!("loginHSM CO admin {PASSWORD}\nsetAttribute 6 134 1\n");
+    let output = run(&mut ignoring, &lines).with_code(1).stdout;
+
+    assert!(
+        output.contains("This key has encrypted data") && !output.contains("setAttribute success"),
+        "{output}"
+    );
 }

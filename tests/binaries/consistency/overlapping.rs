@@ -31,7 +31,8 @@ const OF_USER: Change = Change {
     login: ADMIN,
     line: "deleteUser CU bob",
     copy: "syncUser bob 1",
-    diverge: "changePswd CU bob diverged1",
+    // The source gets the newer credentials, because `syncHSM` replaces no others.
+    diverge: "changePswd CU bob diverged1\nserver 0\nchangePswd CU bob crypto123",
     probe: ("listUsers", "bob"),
 };
 
@@ -58,6 +59,9 @@ const CHANGES: [Change; 5] = [
 #[test]
 fn no_copy_undoes_a_change_whose_commit_is_under_way() {
     for_each_pair(|change, copy| {
+        if change.is_left_alone_by(copy) {
+            return;
+        }
         let stage = Stage::new();
         let (relay, changing, copying) = stage.overlap(change, copy);
         relay.wait_for_extraction();
@@ -88,6 +92,9 @@ fn no_copy_undoes_a_change_during_its_prompt() {
 #[test]
 fn a_commit_fails_if_a_copy_has_outlasted_its_lease() {
     for_each_pair(|change, copy| {
+        if change.is_left_alone_by(copy) {
+            return;
+        }
         let stage = Stage::new();
         let (relay, changing, copying) = stage.overlap(change, copy);
         copying.end().with_code(0);
@@ -157,7 +164,10 @@ fn the_first_copy_is_inserted_with_a_warning_if_the_source_is_lost() {
 /// The faults are injected before the copies, and at their prompts.
 #[test]
 fn copies_that_release_1_7_recorded_with_faults_pass() {
-    run(&mut console(&["check", "tests/earlier/30ef4b70-copies.transcript"]), "").with_code(0);
+    let checked = run(&mut console(&["check", "tests/earlier/30ef4b70-copies.transcript"]), "").with_code(1);
+    // The only difference is a message that the changelog names.
+    let changes = checked.stdout.lines().skip(2).filter(|line| line.starts_with(['+', '-']));
+    assert_eq!(Vec::from_iter(changes), ["+The credentials on server 1 are newer than those on server 0"]);
 }
 
 #[test]
@@ -188,6 +198,11 @@ fn for_each_pair(test: fn(&Change, &str)) {
 }
 
 impl Change {
+    /// Returns whether a copy extracts nothing while only its source lacks this change.
+    fn is_left_alone_by(&self, copy: &str) -> bool {
+        self.line.starts_with("changePswd") && copy.starts_with("syncHSM")
+    }
+
     /// Returns the exit code of a copy that follows this change. Only that of a deleted user fails.
     fn exit_code_of(&self, copy: &str) -> i32 {
         i32::from(self.line == OF_USER.line && copy == OF_USER.copy)

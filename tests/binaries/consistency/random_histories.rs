@@ -49,7 +49,7 @@ fn the_members_converge_on_what_the_commands_demand() {
                 cluster.stop(node);
                 cluster.start(node);
             }
-            3 if key % 2 == 0 => of_key.is_deleted |= deletes(&cluster, node, key),
+            3 if key.is_multiple_of(2) => of_key.is_deleted |= deletes(&cluster, node, key),
             3..=9 if succeeds(&cluster, node, &format!("setAttribute {key} 3 step{step}")) => {
                 of_key.labels.insert(node, format!("step{step}"));
             }

@@ -68,8 +68,8 @@ fn keys_created_and_deleted_during_an_outage_replicate_after_the_restart() {
     // Both audit logs attribute the replication to the AU, and have no gap.
     for (node, taken) in [(0, "CN_EXTRACT_MASKED_OBJECT_USER"), (1, "CN_INSERT_MASKED_OBJECT_USER")] {
         let audit = run(&mut hsmd(&["audit", utf8(&cluster.path(&format!("hsm{node}")))]), "").with_code(0);
-        // Take the records between the AU's login and logout.
-        let by_the_au = audit.stdout.rsplit("User Name : app_user").nth(1).unwrap();
+        // Take the records between each of the AU's logins and its logout.
+        let by_the_au: String = audit.stdout.split("User Name : app_user").skip(1).step_by(2).collect();
         assert_eq!(by_the_au.matches(taken).count(), 3, "{by_the_au}");
         assert_eq!(by_the_au.matches("CN_DESTROY_OBJECT").count(), node, "{by_the_au}");
     }

@@ -77,9 +77,10 @@ fn if_shared_can_be_repeated_but_hides_no_mistake() {
     let unshare =
         |arguments: &str| family.play_with(&[], &format!("{ALICE}\nshareKey {arguments} -ifShared\n"));
 
-    assert_eq!(unshare("6 bob 0").with_code(0).stdout.matches("shareKey success").count(), 4);
-    assert!(unshare("6 bob 0").with_code(0).stdout.contains("Key 6 is not shared with these users"));
-    for mistake in ["60 bob 0", "6 bobb 0", "6 bob 1", "7 bob 0"] {
+    for _ in 0..2 {
+        assert_eq!(unshare("6 bob 0").with_code(0).stdout.matches("shareKey success").count(), 4);
+    }
+    for mistake in ["60 bob 0", "6 bobb 0", "6 4,99 0", "6 bob 1", "7 bob 0"] {
         assert_ne!(unshare(mistake).code, Some(0), "{mistake}");
     }
 }

@@ -123,7 +123,7 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
     beside(&east, "hsmd cluster init --csr --nodes 1 --dir new").with_code(0);
 
     for (source, reason) in [
-        ("cluster", "have different users; give one HSM's directory"),
+        ("cluster", "differ in alice(CU)"),
         ("cluster/hsm0", "cluster.crt is not a valid certificate"),
         ("new", "is not initialized"),
     ] {
@@ -139,44 +139,7 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
 pub(super) fn change_keys_on(cluster: &Cluster, node: usize, command: &str) {
     let config = cluster.console_with(&[&cluster.servers()[node]]).remove(1);
     let login = format!("loginHSM -u CU -s alice -p {PASSWORD}");
-    beside(cluster, &format!("key_mgmt_util '{config}' singlecmd {login} {command}")).with_code(0);
-}
-
-#[test]
-fn a_change_of_keys_gets_a_warning_only_if_the_copied_member_has_missed_it() {
-    let login = format!("loginHSM CU alice {PASSWORD}");
-    for change in ["genSymKey -t 31 -s 32 -l late", "deleteKey -k 6", "shareKey 6 bob 0"] {
-        for node in [0, 1] {
-            let mut east = Cluster::populated(2);
-            east.apply(&[&login, "shareKey 6 bob 1"]);
-            if change.starts_with("shareKey") {
-                east.apply(&[&login, &format!("server {node}"), change]);
-            } else {
-                change_keys_on(&east, node, change);
-            }
-            east.stop(1);
-
-            let log = beside(&east, "hsmd cluster clone cluster --dir west").with_code(0).stderr;
-
-            assert_eq!(log.is_empty(), node == 0, "{change}: {log}");
-            assert_eq!(
-                log.contains("remove west, and clone cluster/hsm1 instead"),
-                node == 1,
-                "{change}: {log}"
-            );
-        }
-    }
-}
-
-#[test]
-fn no_member_is_advised_at_once_if_each_has_changes_of_its_own() {
-    let east = Cluster::populated(2);
-    change_keys_on(&east, 0, "genSymKey -t 31 -s 32 -l late");
-    change_keys_on(&east, 1, "genSymKey -t 31 -s 32 -l brief");
-    let log = beside(&east, "hsmd cluster clone cluster --dir west").with_code(0).stderr;
-    assert!(log.contains("once all members run"), "{log}");
-
-    // The copied member never had this key, so it has no need of the deletion.
-    change_keys_on(&east, 1, "deleteKey -k 131078");
-    assert_eq!(beside(&east, "hsmd cluster clone cluster --dir north").with_code(0).stderr, "");
+    // A deletion reports the members that it has missed.
+    let code = command.starts_with("deleteKey").into();
+    beside(cluster, &format!("key_mgmt_util '{config}' singlecmd {login} {command}")).with_code(code);
 }

@@ -25,30 +25,14 @@ fn a_member_with_newer_keys_is_preferred_whether_it_runs_or_not() {
 }
 
 #[test]
-fn a_damaged_member_is_not_preferred() {
+fn keys_count_for_more_than_a_certificate_that_can_be_replaced() {
     let cluster = Cluster::populated(2);
     change_keys_on(&cluster, 1, GENERATE);
     beside(&cluster, "echo > cluster/hsm1/cluster.crt").with_code(0);
 
     let [chosen, _, log] = back_up(&cluster, 1);
 
-    assert!(chosen == "hsm0" && log.contains("hsm1 has new, changed or deleted keys"), "{log}");
-}
-
-#[test]
-fn a_stopped_member_with_other_users_neither_wins_nor_fails_the_backup() {
-    let mut cluster = Cluster::populated(3);
-    change_keys_on(&cluster, 1, GENERATE);
-    cluster.apply(&[LOGIN, "server 1", "syncKey 131078 2"]);
-    change_keys_on(&cluster, 2, GENERATE);
-    cluster.apply(&[LOGIN, "server 2", "deleteUser CU bob"]);
-    cluster.stop(1);
-    cluster.stop(2);
-
-    let [chosen, content, log] = back_up(&cluster, 0);
-
-    assert_eq!([chosen, content], ["hsm1", "5 users, 2 keys"]);
-    assert!(log.contains("warning: cluster/hsm2 is stopped, and its users differ"), "{log}");
+    assert!(chosen == "hsm1" && log.contains("needs a repair"), "{log}");
 }
 
 /// Returns a cluster whose HSMs have deleted key 6, and know of that only by their lasting tombstones. One member has
@@ -91,15 +75,13 @@ fn an_old_copy_loses_to_the_member_that_has_deleted_its_key() {
     cluster.start(0);
 
     assert_eq!(back_up(&cluster, 0), ["hsm1", "5 users, 0 keys", ""]);
-    let log = beside(&cluster, "hsmd cluster clone cluster west").with_code(0).stderr;
-    assert!(log.contains("clone cluster/hsm1 instead"), "{log}");
 }
 
 #[test]
 fn a_key_that_was_restored_after_its_deletion_counts() {
     let cluster = Cluster::populated(3);
     change_keys_on(&cluster, 0, "deleteKey -k 6");
-    // Server 1 never hears of the deletion, so only the time of the copy shows that the key is to stay.
+    // Server 1 never hears of the deletion, and a restoration beats a concurrent deletion.
     cluster.apply(&[LOGIN, "server 2", "syncKey 6 1"]);
 
     let [chosen, content, _] = back_up(&cluster, 0);
@@ -122,7 +104,10 @@ fn a_member_that_never_had_a_deleted_key_does_not_let_its_last_holder_win() {
 fn a_named_key_file_that_is_created_is_reported_once() {
     let cluster = Cluster::new(1);
     for (line, code, is_new) in [
-        ("cluster one --key-file key", 0, true),
+        ("cluster one --key-file key", 1, true),
+        ("cluster five --key-file first --new-key", 0, false),
+        ("cluster six --key-file first --new-key", 0, false),
+        ("cluster seven --new-key", 2, false),
         ("cluster two --key-file key", 0, false),
         ("cluster/hsm0 absent/three --key-file other", 1, true),
         ("cluster two --key-file unused", 1, false),
@@ -130,5 +115,9 @@ fn a_named_key_file_that_is_created_is_reported_once() {
     ] {
         let log = beside(&cluster, &format!("hsmd backup {line}")).with_code(code).stderr;
         assert_eq!(log.contains("did not exist, so it now has a new key"), is_new, "{line}: {log}");
+    }
+    for (backup, key) in [("one", "key"), ("five", "first"), ("six", "first")] {
+        let checked = beside(&cluster, &format!("hsmd check-backup {backup} --key-file {key}")).with_code(0);
+        assert!(checked.stdout.contains("\nIt was made at 20"), "{}", checked.stdout);
     }
 }

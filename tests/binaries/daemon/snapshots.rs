@@ -60,35 +60,19 @@ fn the_deletions_that_an_earlier_release_has_left_are_replayed_only_once() {
 }
 
 #[test]
-fn deletions_cause_no_snapshot_that_might_fill_the_disk() {
-    if !may_unshare(&["--mount"]) {
-        return;
-    }
+fn a_snapshot_that_might_pass_the_limit_on_file_size_is_postponed() {
     let cluster = overdue_cluster();
-    let disk = tempfile::tempdir().unwrap();
-    let script = r#"mount -t tmpfs -o size=16m small "$2" && cp -R --preserve=mode "$1" "$2/cluster" &&
-        "$0" start "$2/cluster" && "$0" stop "$2/cluster" && cp "$2/cluster/$3" "$1/$3""#;
-    let mut command = clean_command("unshare");
-    command.args(["--map-root-user", "--mount", "sh", "-c", script]).arg(program_path("hsmd"));
+    let blocks = std::fs::metadata(cluster.path(STORE)).unwrap().len() / 256;
+    let script = format!(r#"ulimit -f {blocks} && "$0" start "$1" && "$0" stop "$1""#);
 
-    run(command.arg(cluster.path("")).arg(disk.path()).arg(STORE), "").with_code(0);
-
-    assert_eq!(deletions_to_replay(&cluster), 40);
-}
-
-#[test]
-fn deletions_cause_no_snapshot_that_might_pass_the_limit_on_file_size() {
-    let cluster = overdue_cluster();
-    let script = r#"ulimit -f 32000 && "$0" start "$1" && "$0" stop "$1""#;
-
-    run(clean_command("sh").args(["-c", script]).arg(program_path("hsmd")).arg(cluster.path("")), "")
+    run(clean_command("sh").args(["-c", &script]).arg(program_path("hsmd")).arg(cluster.path("")), "")
         .with_code(0);
 
     assert_eq!(deletions_to_replay(&cluster), 40);
 }
 
 #[test]
-fn a_start_on_a_nearly_full_disk_writes_no_overdue_snapshot_and_accepts_a_login() {
+fn an_overdue_snapshot_that_does_not_fit_stops_no_change() {
     if !may_unshare(&["--mount"]) {
         return;
     }
@@ -103,9 +87,10 @@ fn a_start_on_a_nearly_full_disk_writes_no_overdue_snapshot_and_accepts_a_login(
 
     let disk = tempfile::tempdir().unwrap();
     let script = r#"mount -t tmpfs -o size=128m small "$3" && cp -R --preserve=mode "$2" "$3/cluster" || exit
-        head -c 1048576 /dev/zero > "$3/free"; cat /dev/zero > "$3/filler"; rm "$3/free"
+        head -c 3145728 /dev/zero > "$3/free"; cat /dev/zero > "$3/filler"; rm "$3/free"
         "$0" start "$3/cluster" || exit
-        "$1" "$3/cluster" -c 'loginHSM CU bob crypto12'; code=$?
+        (echo loginHSM CU bob crypto12; seq -f 'setAttribute 6 3 label%g' 20) | "$1" "$3/cluster" --yes &&
+            "$0" status "$3/cluster" && ! grep 'no more changes' "$3/cluster/hsm0/hsmd.log"; code=$?
         "$0" stop "$3/cluster"; exit $code"#;
     let mut command = clean_command("unshare");
     command.args(["--map-root-user", "--mount", "sh", "-c", script]);

@@ -68,34 +68,6 @@ fn a_full_disk_blocks_only_changes_and_only_until_there_is_space() {
     run(&mut hsmd(&["audit", utf8(&hsm)]), "").with_code(0);
 }
 
-/// The first encryption marks the key, so that it is not trusted by accident.
-#[test]
-fn a_key_encrypts_on_a_full_disk_and_is_marked_by_its_next_encryption() {
-    let cluster = Cluster::activated(1);
-    let daemon = start_ignoring_sigxfsz(&["run", utf8(&cluster.path(""))]);
-    let officer = format!("loginHSM CO admin {CO_PASSWORD}");
-    cluster.apply(&[&officer, "createUser CU alice crypto12"]);
-    fs::write(cluster.path("data"), [7; 16]).unwrap();
-    let mut tool = Process::start(kmu(&[utf8(&cluster.config())]).current_dir(cluster.path("")));
-    tool.send("loginHSM -u CU -s alice -p crypto12\ngenSymKey -t 31 -s 32 -l key\n");
-    tool.wait_for("Key Handle: 6");
-    let mut encrypt = |file: &str| {
-        tool.send(&format!("aesWrapUnwrap -w 6 -f data -m 1 -out {file}\n"));
-        tool.wait_for(&format!("result written to file {file}"));
-    };
-
-    limit_file_size(&daemon, Some(0));
-    encrypt("first");
-    limit_file_size(&daemon, None);
-    daemon.wait_for_log(": the store works again");
-    encrypt("second");
-
-    let refused = cluster.play(&format!("{officer}\nsetAttribute 6 134 1\ny\nA\n")).with_code(1);
-    assert!(refused.stdout.contains("This key has encrypted data"), "{}", refused.stdout);
-    assert!(refused.stderr.contains("setAttribute <key-handle> 261 0"), "{}", refused.stderr);
-    cluster.apply(&["loginHSM CU alice crypto12", "setAttribute 6 261 0", &officer, "setAttribute 6 134 1"]);
-}
-
 #[test]
 fn an_hsm_recovers_without_a_client_after_unlocking_has_failed() {
     assert_recovers_without_a_client(&["unlock", "hsm0", "CO", "admin"]);

@@ -5,7 +5,7 @@ use testutils::cluster::Cluster;
 use testutils::slot::unused_ports;
 use testutils::socket::listen;
 
-use super::clone::{beside, change_keys_on};
+use super::clone::beside;
 use crate::hints::followed_hints::between;
 
 const LOGIN: &str = "loginHSM CO admin password1";
@@ -27,25 +27,11 @@ fn status(home: &Cluster, directory: &str, code: i32) -> Vec<String> {
 }
 
 #[test]
-fn a_backup_prefers_a_running_member_and_is_written_even_if_the_members_differ() {
+fn a_backup_prefers_a_running_member() {
     let mut cluster = Cluster::populated(2);
     assert_eq!(back_up(&cluster, 0), ["hsm0", "5 users, 1 key", ""]);
-
-    change_keys_on(&cluster, 0, "genSymKey -t 31 -s 32 -l early");
-    change_keys_on(&cluster, 1, "genSymKey -t 31 -s 32 -l late");
-    assert!(back_up(&cluster, 0)[2].contains("warning: cluster/hsm1 has new, changed or deleted keys"));
-
-    cluster.apply(&[LOGIN, "server 1", "createUser CU dave password1"]);
-    assert!(back_up(&cluster, 1)[2].contains("cluster/hsm0 and cluster/hsm1 have different users"));
-
     cluster.stop(0);
-    let warnings = "\
-        hsmd: warning: cluster/hsm0 has new, changed or deleted keys that this backup misses; back up that HSM too\n\
-        hsmd: warning: cluster/hsm0 is stopped, and its users differ from the backup's\n";
-    assert_eq!(back_up(&cluster, 0), ["hsm1", "6 users, 2 keys", warnings]);
-
-    cluster.stop(1);
-    assert!(back_up(&cluster, 1)[2].contains("have different users"));
+    assert_eq!(back_up(&cluster, 0), ["hsm1", "5 users, 1 key", ""]);
 }
 
 #[test]

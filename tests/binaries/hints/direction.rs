@@ -89,7 +89,7 @@ fn a_leaver_is_removed_from_the_clone_by_hand_and_never_by_the_plan() {
 fn a_surplus_in_the_sources_own_cluster_is_named_with_both_ways_out() {
     let family = Family::start();
     family.play("createUser CU carol crypto123\nserver 0\ndeleteUser CU carol").with_code(0);
-    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(0);
+    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(1);
     let advice = family.play("compareHSM 0").with_code(4).stderr;
     let hints = "\
         Unlike server 0, server 1 has User carol(CU) and Key 7 \"notes\".\n\
@@ -114,8 +114,8 @@ fn a_surplus_in_the_sources_own_cluster_is_named_with_both_ways_out() {
 fn a_repeated_deletion_does_not_replicate_to_the_source() {
     let mut family = Family::start();
     family.play("createUser CU carol crypto123").with_code(0);
-    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(0);
-    key_tool(&family.config_of(1), "bob", "deleteKey -k 7").with_code(0);
+    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(1);
+    key_tool(&family.config_of(1), "bob", "deleteKey -k 7").with_code(1);
     family.play("server 0\nloginHSM CU alice crypto123\nshareKey 6 carol 1").with_code(0);
     family.play("server 0\ndeleteUser CU bob").with_code(0);
     let before = family.contents(0);
@@ -167,7 +167,7 @@ fn an_owner_whom_one_hsm_of_the_clone_lacks_is_copied_there_before_the_removal()
 fn the_plan_names_each_replacement_before_the_prompt() {
     let family = Family::start();
     family.play_on(0, "CU alice crypto123", "shareKey 6 bob 0\nsetAttribute 6 3 invoices").with_code(0);
-    family.administer(0, "changePswd CU alice crypto456").with_code(0);
+    family.administer(1, "changePswd CU alice crypto456").with_code(0);
     family.administer(1, "createUser CU carol crypto123").with_code(0);
     let mut session = Process::start(console(&[]).args(family.clusters.each_ref().map(Cluster::config)));
     session.send(&format!("loginHSM CO admin {CO_PASSWORD}\nserver 2\nsyncHSM all\n"));

@@ -21,6 +21,11 @@ pub(super) enum RequestError {
 }
 
 impl DirectClient {
+    /// Returns a text that tells the members apart.
+    pub(super) fn name(&self) -> String {
+        format!("{:?}", self.dial.address)
+    }
+
     pub(super) fn new(dial: &Dial) -> Self {
         Self { dial: dial.clone(), runtime: Handle::current() }
     }

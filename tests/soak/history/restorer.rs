@@ -24,6 +24,9 @@ struct Model {
     copy: MaskedObject,
     /// Whether the last acknowledged command created or restored the key.
     exists: bool,
+    /// The members on which the key was restored, and not deleted since. A deletion on another member may not have
+    /// heard of that restoration, which then wins.
+    restored_on: Vec<String>,
 }
 
 impl Restorer {
@@ -34,7 +37,7 @@ impl Restorer {
     fn create(&mut self, member: &DirectClient) {
         let Some(handle) = member.generate() else { return };
         if let Ok(copy) = member.send(ExtractKey { handle }) {
-            self.keys.push(Model { handle, copy, exists: true });
+            self.keys.push(Model { handle, copy, exists: true, restored_on: Vec::new() });
         }
     }
 }
@@ -50,7 +53,7 @@ impl Role for Restorer {
         // Mostly a recent key, but also one whose deletion has long been settled.
         let recent = self.random.weighted(&[(4, 3), (1, usize::MAX)]).min(self.keys.len());
         let at = self.keys.len() - 1 - self.random.below(recent);
-        let Model { handle, copy, exists } = &self.keys[at];
+        let Model { handle, copy, exists, .. } = &self.keys[at];
         let restores = (self.random.below(4) == 0) == *exists;
         let done = if restores {
             let place = HandleChoice::SameHandle;
@@ -61,7 +64,10 @@ impl Role for Restorer {
         match done {
             Ok(()) => {
                 self.restorations += usize::from(restores && !exists);
-                self.keys[at].exists = restores;
+                let model = &mut self.keys[at];
+                model.exists = restores;
+                model.restored_on.retain(|name| *name != member.name());
+                model.restored_on.extend(restores.then(|| member.name()));
             }
             Err(RequestError::NotDone) => {}
             Err(RequestError::InDoubt) => drop(self.keys.remove(at)),
@@ -71,10 +77,13 @@ impl Role for Restorer {
     fn verify(&mut self, verifier: &Actor) -> String {
         let search = SearchKeys::Held(FindKeys::default());
         let found = verifier.client.run(async |cluster| cluster.find(&search).await).unwrap();
-        for Model { handle, exists, .. } in &self.keys {
+        for Model { handle, exists, restored_on, .. } in &self.keys {
             let is_found = found.iter().any(|key| key.handle == *handle);
             assert!(is_found || !exists, "a restored key is gone again: {handle}");
-            assert!(!is_found || *exists, "a restoration has undone a later deletion: {handle}");
+            assert!(
+                !is_found || *exists || !restored_on.is_empty(),
+                "a restoration has undone a later deletion: {handle}"
+            );
         }
         format!("{} restorations of {} keys", self.restorations, self.keys.len())
     }

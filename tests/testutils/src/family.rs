@@ -131,7 +131,8 @@ impl Family {
         let deletions: String = handles.map(|pair| ["deleteKey -k ", pair[0], "\n"].concat()).collect();
         assert!(!deletions.is_empty(), "{hint}");
         let lines = format!("loginHSM -u CU -s {owner} -hpswd\n{password}\n{deletions}");
-        run(&mut kmu(&[utf8(&config)]), &lines).with_code(0);
+        // The tool reports the member that a configuration of one server lacks.
+        run(&mut kmu(&[utf8(&config)]), &lines).with_code(is_alone.into());
     }
 
     fn keys_of(&self, server: usize, owner: &str) -> Vec<String> {

@@ -37,8 +37,8 @@ pub trait Supervisor<O: Operation> {
         Vec::new()
     }
 
-    /// Reports that a server has passed the dry run, but that no server will commit, because their responses together
-    /// show that the change is unsafe. By default, [`failed`](Self::failed) is called, and its choice is ignored.
+    /// Reports that no server will commit, because the dry runs show that the change is unsafe whichever servers take
+    /// part. By default, [`failed`](Self::failed) is called, and its choice is ignored.
     fn vetoed(&mut self, server: &Server, error: &ServerError) {
         self.failed(server, error);
     }
@@ -217,6 +217,12 @@ impl Cluster {
     ) -> Result<(), (ServerError, Choice)> {
         while let Err(error) = result {
             let Some(server) = self.servers.get(number) else { return Err((error, Choice::Stop)) };
+            // Only the HSM that has encrypted may know of that yet. The others would accept the trust, and replicate
+            // it.
+            if error == ServerError::Refused(Refusal::KeyHasEncrypted) {
+                supervisor.vetoed(server, &error);
+                return Err((error, Choice::Veto));
+            }
             let retried_first = supervisor.servers_to_retry_first(server, &error);
             for (other, other_result) in &mut *later {
                 if !retried_first.contains(other) {

@@ -38,7 +38,7 @@ impl Tracking {
             }),
             Event::KeyReplicated { handle, key, past } => {
                 self.replace(hsm, *handle, |tracking, hsm| {
-                    tracking.take_replicated(hsm, *handle, key.as_ref(), past)
+                    tracking.take_replicated(hsm, *handle, key.as_ref(), past);
                 });
             }
             Event::KeyTimestamped { handle, at } => self.replace(hsm, *handle, |tracking, hsm| {
@@ -46,12 +46,12 @@ impl Tracking {
                 tracking.histories.entry(*handle).or_default().set_timestamp(timestamp);
             }),
             Event::DeletionsForgotten(handles) => {
-                handles.iter().for_each(|handle| drop(self.histories.remove(handle)))
+                handles.iter().for_each(|handle| drop(self.histories.remove(handle)));
             }
             Event::KeyShared { handle, .. }
             | Event::AttributeSet { handle, .. }
             | Event::KeyPropertiesSet { handle, .. } => {
-                self.track(hsm, &[*handle], |_, hsm| hsm.apply(event))
+                self.track(hsm, &[*handle], |_, hsm| hsm.apply(event));
             }
             Event::UserDeleted(id) => self.track(hsm, &hsm.keys.shared_with(*id), |_, hsm| hsm.apply(event)),
             Event::ValueMarked(fingerprint) => {

@@ -9,6 +9,7 @@ use super::stamper::Stamper;
 use crate::{Context, Event, Hsm, User};
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetAttribute, SetBy, Value};
+use protocol::compare::Stamps;
 use protocol::dots::{ChangeContext, Dots};
 use protocol::key::{KeyHandle, ShareKey, Sharing};
 use protocol::right::{PERMISSIONS, Right};
@@ -91,7 +92,8 @@ impl Hsm {
             let in_records = self.records.knowing(&name).filter_map(|(_, record)| record.dots(&share));
             in_records.chain(self.records.deleted_users.get(&name)).for_each(|dots| seen.join(dots));
         }
-        (seen, self.find_user(user_type, name).map_or(0, |(id, _)| self.credentials_stamp(id)))
+        let stamps = self.find_user(user_type, name).map(|(id, _)| self.stamps_of(id)).unwrap_or_default();
+        (seen, stamps.password.max(stamps.key))
     }
 
     /// Returns the change that an event of a rule stands for, if that change needs a context.
@@ -143,14 +145,6 @@ impl Context<'_> {
                 Event::UserDeleted(id) => {
                     self.hsm.users.get(id).and_then(|user| self.ended_shares(request, user))
                 }
-                // A copy of a user keeps the stamp of its original.
-                Event::UserCreated { id, .. }
-                | Event::PasswordChanged { id, .. }
-                | Event::QuorumKeySet { id, .. }
-                    if request.has_context() && recorded.is_empty() =>
-                {
-                    Some(Event::CredentialsStamped { id: *id, stamp: self.context_of(request).fresh.stamp })
-                }
                 // The encoding of a key has no field for this.
                 Event::KeyCreated { handle, key, session: None } if key.has_encrypted => {
                     Some(Event::KeyHasEncrypted(*handle))
@@ -158,6 +152,11 @@ impl Context<'_> {
                 _ => None,
             };
             recorded.extend([event].into_iter().chain(addition));
+        }
+        if recorded.iter().any(Event::changes_accounts) {
+            // A copy of a user has no context, and keeps the stamps of its original.
+            recorded.extend(request.has_context().then(|| self.stamped(request, &recorded)).flatten());
+            recorded.push(Event::AccountsChanged(self.env.now));
         }
         Ok(recorded)
     }
@@ -222,6 +221,26 @@ impl Context<'_> {
             record.one_way.approved = before.approved.saturating_add(1);
         }
         Ok(Event::RecordJoined { key, record: Box::new(record) })
+    }
+
+    /// Returns the event that stamps the credentials which these events set, if any.
+    fn stamped(&self, request: &Request, events: &[Event]) -> Option<Event> {
+        let mut stamped = None;
+        for event in events {
+            let (id, sets_password, sets_key) = match event {
+                Event::UserCreated { id, .. } => (*id, true, true),
+                Event::PasswordChanged { id, .. } => (*id, true, false),
+                Event::QuorumKeySet { id, .. } => (*id, false, true),
+                _ => continue,
+            };
+            let (_, Stamps { password, key }) = stamped.unwrap_or((id, self.hsm.stamps_of(id)));
+            let stamp = |is_set: bool, earlier: u64| {
+                if is_set { self.context_of(request).fresh.stamp } else { earlier }
+            };
+            stamped =
+                Some((id, Stamps { password: stamp(sets_password, password), key: stamp(sets_key, key) }));
+        }
+        stamped.map(|(id, stamps)| Event::CredentialsStamped { id, stamps })
     }
 
     /// Returns the event that ends the shares of a deleted CU, on the other members too.

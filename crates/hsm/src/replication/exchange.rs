@@ -4,6 +4,7 @@
 //! record says that the key exists, and the member lacks the key.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -160,19 +161,27 @@ impl Hsm {
         if keys.is_empty() { Vec::new() } else { vec![Event::TombstonesSettled(keys)] }
     }
 
-    /// Returns whether another member has a key, a change of a key or a deletion that this HSM has missed. That is so
-    /// if replication from that member would alter what a client sees.
+    /// Returns the keys of which another member has a creation, a change or a deletion that this HSM has missed. That
+    /// is so if replication from that member would alter what a client sees.
     #[must_use]
-    pub fn lacks_key_changes_of(&self, other: &Self) -> bool {
+    pub fn keys_behind(&self, other: &Self) -> BTreeSet<KeyHandle> {
         let mut joined = self.records.clone();
-        other.deleted_users().for_each(|(name, dots)| drop(joined.join_deleted_user(name, dots)));
-        self.records.existing().chain(other.records.existing()).any(|(key, _)| {
-            let after = joined.joined(key, &other.records.get(key).unwrap_or_default());
-            match self.records.of(key.handle).filter(|_| self.records.has_key(key)) {
-                Some(before) => !after.exists() || !before.shows_same_key_as(&after),
-                None => after.exists(),
+        for (name, dots) in other.deleted_users() {
+            if self.records.deleted_users.get(name) != Some(dots) {
+                joined.join_deleted_user(name, dots);
             }
-        })
+        }
+        let is_behind = |key: &KeyRef| {
+            let before = self.records.of(key.handle).filter(|_| self.records.has_key(*key));
+            let theirs = other.records.get(*key).unwrap_or_default();
+            if before == Some(&theirs) {
+                return false;
+            }
+            let after = joined.joined(*key, &theirs);
+            before.map_or(after.exists(), |before| !after.exists() || !before.shows_same_key_as(&after))
+        };
+        let keys = self.records.existing().chain(other.records.existing()).map(|(key, _)| key);
+        keys.filter(is_behind).map(|key| key.handle).collect()
     }
 
     /// Returns the events that take one offer. If the key cannot be taken now, `outcome` gets the reason instead.

@@ -176,9 +176,12 @@ impl Records {
         handles
     }
 
-    /// Returns the records for a clone of the cluster, to which the deletions of this cluster's keys do not apply.
-    pub(crate) fn without_tombstones(&self) -> Self {
-        Self { unsettled: OrdMap::new(), settled: Recent::default(), ..self.clone() }
+    /// Returns the records for a clone of the cluster. All its members start with the same tombstones, which tell them
+    /// what an old masked object of a deleted key has lost.
+    pub(crate) fn all_settled(&self) -> Self {
+        let mut records = self.clone();
+        self.unsettled().for_each(|key| records.settle(key));
+        records
     }
 
     /// Returns whether the records that members compare share their memory, as they do after `clone` until either is

@@ -7,13 +7,12 @@
 //! Requests that are served together form a batch. They are decided on a copy of the HSM, and share one commit, so that
 //! one fsync serves all of them. If the store fails, the copy is dropped. The HSM in memory is then as it was, and
 //! every change of the batch is refused; reads continue. A later change waits for an attempt to reopen the store
-//! (`store_recovery`), unless the store's file has been deleted, which only a restart can mend.
+//! (`store_recovery`), unless the store's file has been deleted or overwritten, which only a restart can mend.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::mem;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -48,8 +47,6 @@ pub(super) struct Core {
     /// The decisions that a temporary HSM has acknowledged, but not written yet. The store of a temporary HSM is
     /// deleted when the process exits, so bookkeeping such as audit records can wait for a later commit.
     deferred: Deferred,
-    /// The store's file; `None` for a store in memory.
-    path: Option<PathBuf>,
     /// Set from a failure of the store until it accepts writes again.
     recovery: Option<StoreRecovery>,
     /// The queue on which an attempt to reopen the store reports its result.
@@ -84,17 +81,14 @@ impl Core {
         published.publish(&hsm, &members);
 
         // A snapshot may spare the next start the replay of many deletions of users, or of an earlier release's data.
-        // On a nearly full disk, it could fail, and the HSM would then refuse even its first login.
-        let compacted = if store.has_ample_space() { store.compact(&hsm) } else { Ok(()) };
+        let compacted = store.compact(&hsm);
 
-        let path = store.path().map(Path::to_owned);
         let mut core = Self {
             hsm,
             published,
             is_published: true,
             deferred: Deferred::new(store.is_temporary()),
             store: SharedStore::new(store),
-            path,
             recovery: None,
             jobs,
             members,
@@ -261,7 +255,7 @@ impl Core {
             if let Some(recovery) = &mut self.recovery {
                 recovery.attempt_failed();
             }
-            if self.store.is_deleted() {
+            if self.store.is_lost() {
                 self.refuse_changes_until_restart();
             }
             return;
@@ -368,18 +362,17 @@ impl Core {
     fn start_recovery(&mut self, error: &str) {
         self.published.is_store_failed.store(true, Ordering::SeqCst);
         self.counters.store_failures = self.counters.store_failures.saturating_add(1);
-        if self.store.is_deleted() {
+        if self.store.is_lost() {
             return self.refuse_changes_until_restart();
         }
 
         let hsm_id = &self.hsm.identity().hsm_id;
         tracing::error!(%hsm_id, %error, "no more changes until the store works again");
         self.store.close();
-        self.recovery = Some(StoreRecovery::new(self.store.clone(), self.path.clone(), self.jobs.clone()));
+        self.recovery = Some(StoreRecovery::new(self.store.clone(), self.jobs.clone()));
     }
 
-    /// A file at the path of a deleted store is another cluster's store, or an outdated copy, so the recovery gets no
-    /// path to reopen. The deleted store stays open, because it may have the only copy of the audit log.
+    /// A lost store is never reopened. It stays open, because a deleted file may have the only copy of the audit log.
     fn refuse_changes_until_restart(&mut self) {
         tracing::error!(
             hsm_id = %self.hsm.identity().hsm_id,
@@ -387,11 +380,12 @@ impl Core {
              the present users and keys, so first rescue them as the manual's repairs.md describes. Then stop the \
              whole cluster, and start it"
         );
-        self.recovery = Some(StoreRecovery::new(self.store.clone(), None, self.jobs.clone()));
+        self.recovery = Some(StoreRecovery::new(self.store.clone(), self.jobs.clone()));
     }
 
     fn status(&self) -> Status {
         let changes = match (&self.recovery, &self.published.certificates.owner) {
+            _ if self.store.is_lost() => WriteState::StoreLost,
             (Some(_), _) => WriteState::StoreFailed,
             (None, None) => WriteState::NotInitialized,
             (None, Some(_)) => WriteState::Writable,

@@ -3,69 +3,75 @@
 //! A writer waits for the disk on its own thread, and blocks no other task.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use tokio::task::block_in_place;
 
-use crate::storage::disk;
-use crate::storage::store::Store;
+use crate::storage::store::{Store, StoreFile};
 use hsm::Hsm;
 
-/// The store, or `None` once it was closed or work on it has panicked.
 #[derive(Clone)]
-pub(super) struct SharedStore(Arc<Mutex<Option<Store>>>);
+pub(super) struct SharedStore {
+    /// The store, or `None` once it was closed or work on it has panicked.
+    slot: Arc<Mutex<Option<Store>>>,
+    /// The store's file, which stays open while the store is closed. `None` for a store in memory.
+    file: Option<StoreFile>,
+}
 
 pub(super) type StoreTask = Box<dyn FnOnce(&mut Store) + Send>;
 
 impl SharedStore {
     pub(super) fn new(store: Store) -> Self {
-        Self(Arc::new(Mutex::new(Some(store))))
+        Self { file: store.file(), slot: Arc::new(Mutex::new(Some(store))) }
     }
 
     /// Runs a function on the store; `None` if the store is closed, or if this or an earlier function panicked.
     /// Meanwhile, the runtime moves this thread's other tasks elsewhere.
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut Store) -> T) -> Option<T> {
-        block_in_place(|| run(&self.0, work))
+        block_in_place(|| run(&self.slot, work))
     }
 
     /// Runs longer work on a thread of its own. The work locks the store, so [`with`](Self::with) may have to wait for
     /// it.
     pub(super) fn spawn(&self, work: StoreTask) {
-        let store = Arc::clone(&self.0);
+        let store = Arc::clone(&self.slot);
         // If no thread can be started, the work is dropped, which closes the channel for its result.
         let _ = thread::Builder::new().name("store".to_owned()).spawn(move || run(&store, work));
     }
 
     /// Reopens a failed store, and returns its HSM if it accepts writes. Otherwise the store is opened read-only if
     /// possible, so that the audit log stays readable.
-    pub(super) fn reopen(&self, path: &Path) -> Option<Hsm> {
-        let takes_writes = disk::check_writable(path).is_ok();
-        let mut slot = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // The file may have been replaced since an earlier attempt opened it for reading.
-        if slot.as_ref().is_some_and(Store::is_deleted) {
+    pub(super) fn reopen(&self) -> Option<Hsm> {
+        let file = self.file.as_ref()?;
+        let takes_writes = file.takes_writes();
+        let mut slot = self.slot.lock().unwrap_or_else(PoisonError::into_inner);
+        if file.is_lost() {
             return None;
         }
         let mut hsm = None;
         if takes_writes {
-            // Drop the old store first, because it holds the lock on the file.
+            // Drop the old store first, because that releases the lock on the file.
             *slot = None;
-            (*slot, hsm) = Store::open(path).ok().unzip();
+            (*slot, hsm) = Store::reopen(file).ok().unzip();
         }
         if slot.is_none() {
-            *slot = Store::open_to_read(path).ok().map(|(store, _)| store);
+            *slot = Store::reopen_to_read(file).ok();
         }
         hsm
     }
 
-    pub(super) fn is_deleted(&self) -> bool {
-        self.with(|store| store.is_deleted()) == Some(true)
+    pub(super) fn is_lost(&self) -> bool {
+        self.file.as_ref().is_some_and(StoreFile::is_lost)
+    }
+
+    pub(super) fn can_reopen(&self) -> bool {
+        self.file.as_ref().is_some_and(|file| !file.is_lost())
     }
 
     /// Closes the store, which releases its lock.
     pub(super) fn close(&self) {
-        block_in_place(|| drop(self.0.lock().unwrap_or_else(PoisonError::into_inner).take()));
+        block_in_place(|| drop(self.slot.lock().unwrap_or_else(PoisonError::into_inner).take()));
     }
 }
 

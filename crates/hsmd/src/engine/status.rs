@@ -21,6 +21,8 @@ pub enum WriteState {
     NotInitialized,
     /// The store has failed, as on a full disk, and is tried again before each change.
     StoreFailed,
+    /// The store's file has been deleted or overwritten, which only a restart mends.
+    StoreLost,
 }
 
 /// Totals since the program started.

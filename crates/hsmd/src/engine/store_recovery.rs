@@ -5,7 +5,6 @@
 //! next one after a pause. A client's change does not wait for that timer, and starts an attempt itself.
 
 use std::panic::catch_unwind;
-use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -20,8 +19,8 @@ use protocol::Refusal;
 /// A store that has failed, and the changes that wait for the next attempt to use it.
 pub(super) struct StoreRecovery {
     store: SharedStore,
-    /// `None` for a store that is never reopened, because it is in memory, or its file has been deleted.
-    path: Option<PathBuf>,
+    /// Whether the store is ever reopened. It is not if it is in memory, or its file is lost.
+    can_reopen: bool,
     /// The queue on which an attempt reports its result.
     jobs: mpsc::WeakSender<Job>,
     is_reopening: bool,
@@ -38,10 +37,10 @@ const PAUSE: Duration = Duration::from_secs(5);
 
 impl StoreRecovery {
     /// Starts the first attempt at once. Even if the store accepts no writes, the attempt may reopen it for reading.
-    pub(super) fn new(store: SharedStore, path: Option<PathBuf>, jobs: mpsc::WeakSender<Job>) -> Self {
+    pub(super) fn new(store: SharedStore, jobs: mpsc::WeakSender<Job>) -> Self {
         let mut recovery = Self {
+            can_reopen: store.can_reopen(),
             store,
-            path,
             jobs,
             is_reopening: false,
             last_attempt: Instant::now(),
@@ -65,7 +64,7 @@ impl StoreRecovery {
     /// Returns the time until the next attempt is due. Returns `None` while an attempt is running, and for a store that
     /// is never reopened.
     pub(super) fn time_until_retry(&self) -> Option<Duration> {
-        if self.is_reopening || self.path.is_none() {
+        if self.is_reopening || !self.can_reopen {
             return None;
         }
         Some(PAUSE.saturating_sub(self.last_attempt.elapsed()))
@@ -79,14 +78,13 @@ impl StoreRecovery {
     }
 
     fn retry(&mut self) {
-        if self.is_reopening {
+        if self.is_reopening || !self.can_reopen {
             return;
         }
-        let Some(path) = self.path.clone() else { return };
         let jobs = self.jobs.clone();
         let store = self.store.clone();
         let work = move || {
-            let reopened = catch_unwind(|| store.reopen(&path)).unwrap_or_default();
+            let reopened = catch_unwind(|| store.reopen()).unwrap_or_default();
             // The HSM may have stopped meanwhile.
             let _ = jobs.upgrade().map(|jobs| jobs.blocking_send(Job::StoreReopened(reopened.map(Box::new))));
         };

@@ -1,9 +1,6 @@
-//! Tells whether an address is taken, either by a cluster that may be stopped, or by a program that listens there.
+//! Tells whether an address is taken by a cluster, which may be stopped.
 
-use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-
-use tokio::net::TcpSocket;
 
 use protocol::device::Member;
 
@@ -47,16 +44,4 @@ impl Addresses {
             own.is_unspecified() || socket.ip().is_unspecified() || unified(own) == unified(socket.ip())
         })
     }
-}
-
-/// Returns whether a program listens on a socket. An address that this host lacks is not in use, because an HSM may
-/// be meant for another host.
-pub(super) fn is_in_use(socket: SocketAddr) -> bool {
-    // The probe is bound, but does not listen. So it takes no connection, and keeps no HSM from starting meanwhile.
-    let bind = || -> io::Result<()> {
-        let probe = if socket.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-        probe.set_reuseaddr(true)?;
-        probe.bind(socket)
-    };
-    bind().is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
 }

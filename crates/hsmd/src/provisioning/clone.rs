@@ -163,7 +163,7 @@ pub(super) fn fill_member(
     let hardware =
         manufacturer.hardware.first().ok_or_else(|| InitError::Key("no certificate".to_owned()))?;
     write_files(directory, settings, backup, &manufacturer, hardware)?;
-    create_store(directory, backup, |donor| donor.new_member(identity.clone()))?;
+    create_store(directory, backup, |source| source.new_member(identity.clone()))?;
     Ok(client_ca::restore(directory, destination, settings, backup)?)
 }
 

@@ -6,22 +6,20 @@
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{self, Path, PathBuf};
 
-use super::addresses::is_in_use;
-use super::backup::{Backup, BackupDefect, read_hsm};
+use super::backup::{Backup, BackupDefect};
 use super::clone::clone_cluster;
-use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, NewCluster, Options};
 use super::placement::{Neighbours, new_clone, sockets};
 use super::relatives::relatives;
+use super::source::{self, Candidate, SourceError};
 use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
 };
 use crate::storage::private_files::parent;
-use files::shell_argument;
-use hsm::Hsm;
 use protocol::device::Member;
 use protocol::message::PORT;
+use wire::listening::is_in_use;
 
 /// Optional parameters of a clone.
 #[derive(Clone, Debug, Default)]
@@ -48,13 +46,11 @@ pub enum CloneError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     #[error(transparent)]
-    Donor(DonorError),
+    Source(#[from] SourceError),
     #[error(transparent)]
     Init(#[from] InitError),
     #[error("{}: the cluster is not initialized; see `hsmd cluster initialize`", .0.display())]
     NotInitialized(PathBuf),
-    #[error("{} and {} have different users; give one HSM's directory as SOURCE", .0.display(), .1.display())]
-    UsersDiffer(PathBuf, PathBuf),
     #[error("{path}: cannot be cloned: {1}", path = .0.display())]
     Damaged(PathBuf, BackupDefect),
     #[error(
@@ -66,7 +62,7 @@ pub enum CloneError {
 }
 
 /// Creates a clone in `dir`, without starting it, and returns its members. `source` is the directory of a cluster or of
-/// one HSM, which may be running or stopped. Of a cluster, any member is copied, if all have the same users.
+/// one HSM, which may be running or stopped. Of a cluster, a member that lacks nothing is copied.
 ///
 /// # Errors
 ///
@@ -77,15 +73,13 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen)).collect();
     let foreign = foreign_directories(source, &hsms, &read_removed(source)?);
     hsms.retain(|hsm| !foreign.contains(hsm));
-    let backup = donor::any(&hsms).map_err(|error| match error {
-        // The donor's own message advises `--member`, which only the commands for members have.
-        DonorError::UsersDiffer(one, other) => CloneError::UsersDiffer(one, other),
-        DonorError::Directory(_) | DonorError::Backup(_) | DonorError::OtherCluster(_) => {
-            CloneError::Donor(error)
-        }
-    })?;
-    let mut backup = backup.ok_or_else(|| CloneError::NotInitialized(source.to_owned()))?;
-    backup.verify().map_err(|defect| CloneError::Damaged(source.to_owned(), defect))?;
+    let Some(Candidate { mut backup, defect, .. }) = source::whole(&hsms, "give its directory as SOURCE")?
+    else {
+        return Err(CloneError::NotInitialized(source.to_owned()));
+    };
+    if let Some(defect) = defect {
+        return Err(CloneError::Damaged(source.to_owned(), defect));
+    }
 
     let members = &backup.settings.members;
     let nodes = new.node_count(members)?;
@@ -98,7 +92,6 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     if let Some(warning) = neighbours.collision_warning(dir, &cluster, first_node, &options) {
         tracing::warn!("{warning}");
     }
-    warn_of_newer_keys(&hsms, &backup.hsm, dir);
     Ok(read_settings(&dir.join("hsm0"))?.members)
 }
 
@@ -178,29 +171,4 @@ fn choose_addresses(
         }
     }
     Ok(cluster)
-}
-
-/// Warns of each member with changes of keys that the copied member has missed. The source's members will exchange such
-/// changes by replication, but the clone in `dir` will never get them.
-fn warn_of_newer_keys(hsms: &[PathBuf], copied: &Hsm, dir: &Path) {
-    for member in hsms {
-        if let Ok(other) = read_hsm(member)
-            && other.identity().hsm_id != copied.identity().hsm_id
-            && copied.lacks_key_changes_of(&other)
-        {
-            let argument = shell_argument(member);
-            // Cloning the other member must not lose changes in its turn.
-            let remedy = if other.lacks_key_changes_of(copied) || !other.has_accounts_of(copied) {
-                format!("clone {argument} once all members run and compareHSM finds no difference")
-            } else {
-                format!("clone {argument} instead")
-            };
-            tracing::warn!(
-                "{} has keys that the clone lacks, or has changed or deleted keys since the copied HSM saw them; remove \
-                 {}, and {remedy}",
-                member.display(),
-                shell_argument(dir)
-            );
-        }
-    }
 }

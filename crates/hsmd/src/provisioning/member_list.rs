@@ -3,7 +3,6 @@
 
 use std::path::{Path, PathBuf};
 
-use super::addresses::is_in_use;
 use super::foreign_hsms::foreign_directories;
 use crate::storage::directory::{
     DirectoryError, hsm_directories, is_cluster_directory, member_number, numbered_directories, read_removed,
@@ -12,6 +11,7 @@ use crate::storage::directory::{
 use crate::storage::removed::Removed;
 use crate::storage::settings::Settings;
 use protocol::device::Member;
+use wire::listening::is_in_use;
 
 /// A member of a cluster, whose directory may be missing or damaged.
 #[derive(Debug)]

@@ -8,8 +8,8 @@
 //! * [`member`] creates HSMs one at a time, and [`roster`] adds and removes the members of a cluster directory.
 //!   [`server_lists`] then updates the client configurations in that directory. [`member_list`] lists the members, even
 //!   if some are damaged.
-//! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of a [`donor`], which
-//!   is another member of its cluster.
+//! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of another member.
+//! * [`source`] chooses the member that a backup, a clone or a joining member copies.
 //! * [`unlock`](mod@unlock) unlocks a user.
 //! * [`client_files`] writes the files that clients need.
 
@@ -19,7 +19,6 @@ mod client_ca;
 pub mod client_files;
 pub mod clone;
 pub mod direct_clone;
-pub mod donor;
 mod foreign_hsms;
 pub mod init;
 pub mod initialize;
@@ -34,6 +33,7 @@ mod replaced_file;
 pub mod restore;
 pub mod roster;
 pub mod server_lists;
+pub mod source;
 pub mod unlock;
 pub mod zeroize;
 

@@ -6,7 +6,7 @@ use std::iter;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
-use super::addresses::{Addresses, is_in_use};
+use super::addresses::Addresses;
 use super::backup::Backup;
 use super::clone::next_node_id;
 use super::init::{InitError, Names, NewCluster, Options, members};
@@ -16,6 +16,7 @@ use crate::storage::settings::{HashCost, Settings};
 use files::shell_argument;
 use protocol::device::Member;
 use protocol::message::PORT;
+use wire::listening::is_in_use;
 
 /// The third octet of the first net that a clone may get, 127.0.2.0. New clusters get 127.0.1.0.
 const FIRST_NET: u8 = 2;

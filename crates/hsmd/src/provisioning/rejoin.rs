@@ -10,7 +10,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::backup::{Backup, BackupError};
-use super::donor::{self, DonorError};
+use super::source::{self, NAME_MEMBER, SourceError};
 use crate::engine::clock::Clock;
 use crate::storage::directory::{
     DirectoryError, HsmDirectory, STORE, ZEROIZED, numbered_directories, read_cluster_name,
@@ -27,7 +27,7 @@ pub enum RejoinError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     #[error(transparent)]
-    Donor(#[from] DonorError),
+    Source(#[from] SourceError),
     #[error(transparent)]
     Backup(#[from] BackupError),
     #[error(
@@ -42,23 +42,23 @@ pub enum RejoinError {
     Rename(#[from] ReadError),
 }
 
-/// Copies the users and keys of another member, the donor, into the stopped HSM in `path`, which is open as `own`. The
-/// donor is in the directory `member`, or else in a directory beside `path`.
+/// Copies the users and keys of another member, the source, into the stopped HSM in `path`, which is open as `own`. The
+/// source is in the directory `member`, or else in a directory beside `path`.
 ///
-/// Does nothing if the cluster is not activated, that is, if the donor has no crypto officer yet.
+/// Does nothing if the cluster is not activated, that is, if the source has no crypto officer yet.
 pub(super) fn rejoin(path: &Path, own: &HsmDirectory, member: Option<&Path>) -> Result<(), RejoinError> {
-    let donor = match member {
-        Some(member) => Some(donor::named(member, path)?),
+    let source = match member {
+        Some(member) => Some(source::named_member(member, path)?),
         None => sibling(path, own)?,
     };
-    let Some(donor) = donor.filter(|donor| donor.hsm.is_activated()) else { return Ok(()) };
+    let Some(source) = source.filter(|source| source.hsm.is_activated()) else { return Ok(()) };
 
     // An HSM counts as uninitialized whenever its directory has a CSR, even if a user has only saved one there.
     if own.hsm.is_activated() && !path.join(ZEROIZED).exists() {
         keep_store(&path.join(STORE))?;
     }
 
-    let (hsm, audit_record) = own.hsm.rejoined(&donor.hsm_for(path)?, Clock::default().now());
+    let (hsm, audit_record) = own.hsm.rejoined(&source.hsm_for(path)?, Clock::default().now());
     let next_store = create_next_store(path, &own.store, &hsm, &audit_record)?;
     HsmOwner::of(path).give(&next_store);
     // Loses nothing: the store is new or zeroized, or a copy of it was kept. The next store continues its audit log.
@@ -83,14 +83,14 @@ fn sibling(path: &Path, own: &HsmDirectory) -> Result<Option<Backup>, RejoinErro
     let name = read_cluster_name(path)?;
     let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();
     siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));
-    let donor = donor::any(&siblings)?;
+    let source = source::whole(&siblings, NAME_MEMBER)?.map(|source| source.backup);
     // The settings may list members whose directories are elsewhere. Those members may have users even if no member
-    // here has, so a zeroized HSM must not go on without an activated donor. `max(1)` counts this HSM if `siblings` is
+    // here has, so a zeroized HSM must not go on without an activated source. `max(1)` counts this HSM if `siblings` is
     // empty.
     let has_unseen_members = own.settings.members.len() > siblings.len().max(1);
-    let is_activated = donor.as_ref().is_some_and(|donor| donor.hsm.is_activated());
+    let is_activated = source.as_ref().is_some_and(|source| source.hsm.is_activated());
     if !is_activated && has_unseen_members && path.join(ZEROIZED).exists() {
         return Err(RejoinError::NeedsMember(path.to_owned()));
     }
-    Ok(donor)
+    Ok(source)
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, iter};
 
 use super::RESCUE_FIRST;
-use super::addresses::is_in_use;
 use super::backup::Backup;
 use super::clone::{check_node_ids, next_node_id, write_cluster};
 use super::init::{InitError, Names};
@@ -15,6 +14,7 @@ use crate::storage::private_files::Durability;
 use crate::storage::settings::Settings;
 use files::shell_argument;
 use protocol::device::Member;
+use wire::listening::is_in_use;
 
 /// Optional parameters of a restoration.
 #[derive(Clone, Debug, Default)]

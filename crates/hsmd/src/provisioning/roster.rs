@@ -11,13 +11,13 @@ use std::path::{Path, PathBuf};
 use super::RESCUE_FIRST;
 use super::backup::Backup;
 use super::clone::{MAX_FIRST_NODE, fill_member};
-use super::donor::{self, DonorError};
 use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, Names, Options, identity, listen_address};
 use super::local_hsms::LocalHsms;
 use super::member::{MembersError, set_cluster_name, set_members};
 use super::relatives::{free_node_id, warn_of_taken_node_id};
 use super::server_lists::{Change, EditError, edit_configs};
+use super::source::{self, NAME_MEMBER, SourceError};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::socket::is_served;
 use crate::storage::directory::{
@@ -44,8 +44,8 @@ pub struct NewMember {
     /// The node ID. The default is one more than the highest that the cluster has had. If a clone beside the cluster has
     /// that ID, the default follows the IDs of all such clones.
     pub node_id: Option<u32>,
-    /// The directory of the member to copy. The default is any member, if all have the same users.
-    pub donor: Option<PathBuf>,
+    /// The directory of the member to copy. The default is a member that lacks nothing.
+    pub source: Option<PathBuf>,
 }
 
 /// The result of adding or removing a member.
@@ -70,7 +70,7 @@ pub enum RosterError {
     #[error(transparent)]
     Directory(#[from] DirectoryError),
     #[error(transparent)]
-    Donor(#[from] DonorError),
+    Source(#[from] SourceError),
     #[error(transparent)]
     Init(#[from] InitError),
     #[error(transparent)]
@@ -112,7 +112,7 @@ pub enum RosterError {
 ///
 /// # Errors
 ///
-/// Fails if the cluster is incomplete or full, its members disagree about the users, or a file cannot be
+/// Fails if the cluster is incomplete or full, no member has everything, or a file cannot be
 /// written.
 pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterError> {
     let roster = Roster::open(cluster)?;
@@ -121,19 +121,22 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     let members = others.len().saturating_add(1);
     others.retain(|directory| !roster.foreign.contains(directory));
     let first = others.first().ok_or_else(|| DirectoryError::Foreign(cluster.to_owned()))?;
-    let read_donor = || match &new.donor {
-        Some(donor) => Ok(donor::named(donor, first)?),
-        None => donor::any(&others)?.ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
+    let read_source = || match &new.source {
+        Some(source) => Ok(source::named_member(source, first)?),
+        None => source::whole(&others, NAME_MEMBER)?
+            .map(|source| source.backup)
+            .ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
     };
-    let template = read_donor()?;
+    let template = read_source()?;
     let (entry, listen) = roster.next_entry(new, &template)?;
     let directory = cluster.join(&entry.directory);
     // Users are not replicated, so the new member must not miss a change of users. Once the HSMs list the new member,
-    // clients change no user until that member runs. Therefore update the lists first, and only then read the donor
+    // clients change no user until that member runs. Therefore update the lists first, and only then read the source
     // again for the copy.
     let listed = roster.write_lists(&entry.member, Change::Add);
     let reloaded = roster.reload();
-    if let Err(error) = listed.and_then(|()| create(&directory, &entry.member, listen, &read_donor()?, first))
+    if let Err(error) =
+        listed.and_then(|()| create(&directory, &entry.member, listen, &read_source()?, first))
     {
         // Roll back, and report the original error.
         drop(roster.write_lists(&entry.member, Change::Remove).and(roster.reload()));
@@ -334,20 +337,20 @@ impl Roster {
     }
 }
 
-/// Creates the directory of a new member, with the users and keys of `donor`. `sibling` is the directory of an existing
-/// member, which supplies the list of members, the cluster's name and the owner of the new files.
+/// Creates the directory of a new member, with the users and keys of `source`. `sibling` is the directory of an
+/// existing member, which supplies the list of members, the cluster's name and the owner of the new files.
 fn create(
     directory: &Path,
     member: &Member,
     listen: SocketAddr,
-    donor: &Backup,
+    source: &Backup,
     sibling: &Path,
 ) -> Result<(), RosterError> {
     let identity = identity(Names::Random, member.node_id)?;
-    let settings = Settings { listen, members: read_settings(sibling)?.members, ..donor.settings.clone() };
+    let settings = Settings { listen, members: read_settings(sibling)?.members, ..source.settings.clone() };
     let name = read_cluster_name(sibling)?;
     create_directory(directory, |staging, _| {
-        fill_member(staging, directory, &identity, &settings, donor)?;
+        fill_member(staging, directory, &identity, &settings, source)?;
         set_cluster_name(staging, &name)?;
         HsmOwner::of(sibling).give(staging);
         Ok(())

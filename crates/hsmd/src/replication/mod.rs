@@ -8,10 +8,12 @@
 //! * `message` defines their protocol, which begins with a proof of `membership`.
 //! * A `view` is a hash tree of an HSM's keys. Two HSMs with equal keys have equal root digests.
 //! * [`peers`] records what an HSM knows of the other members, such as which tombstones they have.
+//! * `copies` keeps a cluster and a copy of its directory from running at once.
 //!
 //! The crate [`hsm`] decides what becomes of a key that two HSMs have changed. This module adds the rule that no copy
 //! of a key is taken while a client changes that key; the engine's `reservations` explain why.
 
+mod copies;
 mod membership;
 mod message;
 pub mod peers;
@@ -39,6 +41,7 @@ use protocol::message::ClusterId;
 use view::View;
 use wire::Limits;
 
+pub(crate) use copies::displaced_sibling;
 pub(crate) use serve::{admit_peer, serve_peer};
 
 pub(crate) use schedule::replicate;

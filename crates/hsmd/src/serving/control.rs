@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::daemon::{Daemon, DaemonInfo};
 use super::fault_request::{self, FaultRequest};
+use super::health::{self, Ailment, ENGINE_TIMEOUT};
 use super::shared::Shared;
 use super::socket::{self, Response, Socket, encode};
 use crate::engine::Engine;
@@ -48,6 +49,8 @@ pub enum ControlRequest {
     /// Stops the described daemon, with all of its HSMs, after the response has been sent. The response is `false`, and
     /// nothing stops, if another process has taken over the HSM meanwhile.
     StopDaemon(DaemonInfo),
+    /// Asks whether the HSM is healthy. The response is an `Option<Ailment>`.
+    Health,
 }
 
 /// How long a client waits for a response.
@@ -123,6 +126,7 @@ async fn handle(
             encode(&part.unwrap_or_else(store_failed))
         }
         ControlRequest::Prune(from, to) => encode(&prune(engine, from, to).await),
+        ControlRequest::Health => encode(&health::examine(&*hsm.upgrade()?).await),
         ControlRequest::DescribeDaemon => encode(&daemon.map(|daemon| &daemon.info)),
         ControlRequest::StopDaemon(meant) => {
             afterwards = daemon.filter(|daemon| daemon.info == meant).map(Daemon::stop_on_drop);
@@ -164,4 +168,14 @@ fn store_failed<T>() -> Result<T, String> {
 /// Fails if the HSM is running and does not respond.
 pub fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) -> io::Result<Option<T>> {
     socket::request(directory, request, TIMEOUT)
+}
+
+/// Returns what ails the HSM of a directory. Returns `None` if the HSM is healthy, or is not running.
+#[must_use]
+pub fn ailment(directory: &Path) -> Option<Ailment> {
+    match socket::request(directory, &ControlRequest::Health, ENGINE_TIMEOUT + Duration::from_secs(1)) {
+        Ok(response) => response.flatten(),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Some(Ailment::OtherRelease),
+        Err(_) => Some(Ailment::NoResponse),
+    }
 }

@@ -249,6 +249,12 @@ impl Gate {
         self.until(|state| state.connection_fault != ConnectionFault::Refuses).await;
     }
 
+    /// Returns whether a client can connect, and gets responses.
+    pub(super) fn serves_clients(&self) -> bool {
+        let state = self.state.borrow();
+        state.is_online() && state.connection_fault == ConnectionFault::default()
+    }
+
     /// Waits until the HSM is not dead, down or hung.
     pub(super) async fn online(&self) {
         self.until(State::is_online).await;

@@ -14,6 +14,7 @@ pub mod control;
 pub mod daemon;
 pub mod fault_request;
 mod gate;
+pub mod health;
 mod listener;
 mod notices;
 pub mod probe;

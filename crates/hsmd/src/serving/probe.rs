@@ -1,11 +1,11 @@
 //! Samples a running HSM, for metrics and health checks.
 
 use std::sync::Weak;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use super::health::ENGINE_TIMEOUT;
 use super::requests::Count;
 use super::run::RunningHsm;
 use super::shared::Shared;
@@ -40,9 +40,6 @@ pub struct ProbeReport {
     pub status: Option<Status>,
 }
 
-/// How long the engine may take to respond. It runs one job at a time, and may be waiting for the disk.
-const TIMEOUT: Duration = Duration::from_secs(2);
-
 impl Probe {
     /// Creates a probe for an HSM.
     #[must_use]
@@ -56,7 +53,7 @@ impl Probe {
         let Some(shared) = self.shared.upgrade() else {
             return ProbeReport { hsm_id, ..ProbeReport::default() };
         };
-        let status = timeout(TIMEOUT, shared.engine.status()).await.ok().flatten();
+        let status = timeout(ENGINE_TIMEOUT, shared.engine.status()).await.ok().flatten();
         let free_connections = shared.connections.available_permits();
         let connections = shared.max_connections.saturating_sub(free_connections);
         let unauthenticated = &shared.unauthenticated;

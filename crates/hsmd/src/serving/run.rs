@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use crate::engine::Engine;
 use crate::engine::attester::Attester;
 use crate::engine::clock::Clock;
 use crate::engine::worker::Worker;
-use crate::replication::{Replication, replicate};
+use crate::replication::{Replication, displaced_sibling, replicate};
 use crate::storage::directory::{DirectoryError, HsmDirectory, MASTER, STORE, read_cluster_name};
 use crate::storage::password::{HashCostError, Hasher};
 use crate::storage::settings::Settings;
@@ -36,6 +36,7 @@ use protocol::Refusal;
 use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
 use wire::Limits;
+use wire::listening::is_in_use;
 
 /// A handle to a running HSM.
 #[expect(missing_docs, reason = "the names are self-explanatory")]
@@ -81,6 +82,17 @@ pub enum RunError {
     Listen(SocketAddr, io::Error),
     #[error(transparent)]
     Tls(#[from] TlsError),
+    #[error(
+        "{MASTER} decrypts none of the keys in {STORE}; copy back the two files that belong together; if {MASTER} is \
+         lost, replace this HSM with `hsmd cluster remove-member` and `add-member`, or restore a backup"
+    )]
+    WrongMasterKey,
+    #[error(
+        "not started, because {member} is stopped, but a copy of this cluster answers at its address, {1}; the two \
+         would exchange keys and deletions; stop that HSM first; to run both, make the copy with `hsmd cluster clone`",
+        member = .0.display()
+    )]
+    CopyRunning(PathBuf, SocketAddr),
 }
 
 impl RunningHsm {
@@ -125,7 +137,14 @@ impl RunningHsm {
         start: StartOptions,
         daemon: &Daemon,
     ) -> Result<Self, RunError> {
-        Self::serve(directory, HsmDirectory::open(directory)?, start, Some(daemon.clone()))
+        let opened = HsmDirectory::open(directory)?;
+        // If the HSM's own address is taken, it cannot start anyway, and that error has the better advice.
+        if !is_in_use(start.listen.unwrap_or(opened.settings.listen))
+            && let Some((member, address)) = displaced_sibling(directory, &opened).await
+        {
+            return Err(RunError::CopyRunning(member, address));
+        }
+        Self::serve(directory, opened, start, Some(daemon.clone()))
     }
 
     /// Like [`start`](Self::start), for a directory that this process has just created, and deletes when it exits.
@@ -149,6 +168,8 @@ impl RunningHsm {
         let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
 
+        check_master_key(&hsm, &vault)?;
+
         let address = listen.unwrap_or(settings.listen);
         let client_ca = settings.client_ca.as_ref().map(|file| directory.join(file));
         let tls = Tls::new(directory, &key, &certificates, client_ca.as_deref())?;
@@ -161,7 +182,6 @@ impl RunningHsm {
 
         let hsm_id = hsm.identity().hsm_id.clone();
         warn_if_unmanageable(&hsm, &certificates);
-        warn_of_undecryptable_keys(&hsm, &vault);
 
         let Settings { members, max_connections, without_login, max_idle_seconds, .. } = settings;
         let max_connections = descriptor_limit.map_or(max_connections, |limit| limit.min(max_connections));
@@ -343,16 +363,21 @@ fn warn_if_unmanageable(hsm: &hsm::Hsm, certificates: &hsm::Certificates) {
     }
 }
 
-/// Logs a warning if the store and the master key do not belong together, as after one of the two files was copied from
-/// another HSM.
-fn warn_of_undecryptable_keys(hsm: &hsm::Hsm, vault: &Vault) {
+/// Refuses the master key of another HSM, under which new keys would be stored beside keys that it cannot decrypt. A
+/// store that has keys under two master keys already must open, because it may have the only copy of either kind.
+fn check_master_key(hsm: &hsm::Hsm, vault: &Vault) -> Result<(), RunError> {
     let keys = vault.count_undecryptable(hsm);
-    if keys > 0 {
-        tracing::warn!(
-            hsm_id = %hsm.identity().hsm_id,
-            keys,
-            "{STORE} has keys that {MASTER} does not decrypt: they cannot be used, and a backup of this HSM cannot be \
-             restored; copy back the two files that belong together"
-        );
+    if keys == 0 {
+        return Ok(());
     }
+    if keys == hsm.token_key_materials().count() {
+        return Err(RunError::WrongMasterKey);
+    }
+    tracing::warn!(
+        hsm_id = %hsm.identity().hsm_id,
+        keys,
+        "{STORE} has keys that {MASTER} does not decrypt: they cannot be used, and a backup of this HSM cannot be \
+         restored; copy back the two files that belong together"
+    );
+    Ok(())
 }

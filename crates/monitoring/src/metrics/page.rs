@@ -142,6 +142,9 @@ pub fn health_problems(samples: &[ProbeReport], waiting: Waiting) -> String {
             (Some(WriteState::StoreFailed), _) => {
                 "the store failed, as on a full disk; no changes until it works again, reads go on"
             }
+            (Some(WriteState::StoreLost), _) => {
+                "the store has been deleted or replaced; no changes until a restart, reads go on"
+            }
             (None, _) => "does not answer",
         };
         Some(format!("{}: {problem}\n", sample.hsm_id))

@@ -2,6 +2,7 @@
 //!
 //! A backup has a *record* in the account's state (`state::Backup`), and *contents* in a file (`Backup`).
 
+use std::path::Path;
 use std::sync::Arc;
 
 use super::backup_files::BackupFiles;
@@ -20,10 +21,15 @@ use crate::model::bounds::{Filters, UpTo};
 use crate::model::cluster::BackupRetentionPolicy;
 use crate::model::names::{BackupId, ClusterId, HsmId, Region};
 use crate::model::timestamp::Timestamp;
-use hsmd::provisioning::backup::{Backup, key_file};
+use hsmd::provisioning::backup::{Backup, BackupError, key_file};
 
 /// The number of backups in a response to `DescribeBackups` if the request has no `MaxResults`.
 const DEFAULT_PAGE_SIZE: usize = 50;
+
+/// Backs up the HSM in a directory. `snapshot` is its live state, if it is running.
+pub(super) fn backup_of(directory: &Path, snapshot: Option<hsm::Hsm>) -> Result<Backup, BackupError> {
+    snapshot.map_or_else(|| Backup::of(directory), |hsm| Backup::with(directory, hsm))
+}
 
 impl Core {
     /// Backs up an HSM, from its live state if it is running. Returns the backup's ID, record and contents.
@@ -42,11 +48,7 @@ impl Core {
         let snapshot = self.supervisor.snapshot(hsm).await;
 
         let result = blocking(move || {
-            let result = match snapshot {
-                Some(hsm) => Backup::with(&directory, hsm),
-                None => Backup::of(&directory),
-            };
-            let backup = result.map_err(ApiError::internal)?;
+            let backup = backup_of(&directory, snapshot).map_err(ApiError::internal)?;
             backup.write(&path, &key_file(&path)).map_err(ApiError::internal)?;
             if let Err(defect) = backup.verify() {
                 tracing::error!(path = %path.display(), "this backup {}: {defect}", defect.consequence());
@@ -77,14 +79,14 @@ impl Core {
         Ok((id, record, backup))
     }
 
-    /// Backs up a cluster from the HSM that has the latest audit record, and commits the backup's record. Returns the
+    /// Backs up a cluster from its best HSM, and commits the backup's record. Returns the
     /// backup's ID and contents, or `None` if the cluster has no HSM.
     pub(super) async fn back_up_cluster(
         &self,
         id: &ClusterId,
         cluster: &Cluster,
     ) -> Result<Option<(BackupId, Backup)>, ApiError> {
-        let Some(hsm) = self.most_recently_managed(id, cluster).await else { return Ok(None) };
+        let Some(hsm) = self.source_of_backup(id, cluster).await else { return Ok(None) };
         let (backup_id, record, contents) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
         self.commit(|state| state.add_backup(Some((backup_id.clone(), record)))).await?;
         Ok(Some((backup_id, contents)))

@@ -86,7 +86,7 @@ impl Core {
         let TypeChange { state, id, cluster, wanted, retention_days } = change;
         // A cluster without HSMs cannot be backed up. Its users and keys are in its seed, which is the backup from
         // which its next HSM would be restored.
-        let (source, backup) = match self.most_recently_managed(id, cluster).await {
+        let (source, backup) = match self.source_of_backup(id, cluster).await {
             Some(hsm) => {
                 let (backup_id, record, _) = self.back_up(state, (id, cluster), &hsm).await?;
                 (self.paths.backup(&backup_id), Some((backup_id, record)))
@@ -116,7 +116,7 @@ impl Core {
     async fn roll_back(&self, change: TypeChange<'_>) -> Result<Arc<State>, ApiError> {
         let TypeChange { state, id, cluster, wanted, retention_days } = change;
         let rollback_backup = self.paths.before_type_change(id);
-        let Some(hsm_to_back_up) = self.most_recently_managed(id, cluster).await else {
+        let Some(hsm_to_back_up) = self.source_of_backup(id, cluster).await else {
             let reason = format!("Cluster {id} has no HSM to restore: create one with CreateHsm first.");
             return Err(ApiError::InvalidRequest(reason));
         };

@@ -8,9 +8,11 @@
 //! member list.
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::backup_files::{BackupFiles, read_backup};
+use super::backups::backup_of;
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
 use super::ids::generate_ec2_id;
@@ -22,6 +24,7 @@ use crate::model::names::{BackupId, ClusterId, EniId, HsmId, Region};
 use hsm::Identity;
 use hsmd::provisioning::backup::Backup;
 use hsmd::provisioning::member;
+use hsmd::provisioning::source::{self, Candidate, Choice};
 use protocol::device::Member;
 
 /// AWS's limit on the HSMs in a cluster.
@@ -159,7 +162,7 @@ impl Core {
             return provisioned.await.map(|()| None);
         }
 
-        let (new_backup, backup) = match self.most_recently_managed(id, cluster).await {
+        let (new_backup, backup) = match self.source_of_backup(id, cluster).await {
             Some(source) => {
                 let (backup_id, record, backup) = self.back_up(state, (id, cluster), &source).await?;
                 (Some((backup_id, record)), backup)
@@ -178,27 +181,33 @@ impl Core {
 
     /// Returns the HSM to back a cluster up from, or `None` if the cluster has no HSM.
     ///
-    /// Users are not replicated between HSMs, so this chooses the HSM with the latest audit record, which is the most
-    /// likely to have the latest users. HSMs that are down are restarted first, so that they can be considered. If no
-    /// HSM responds, any HSM is returned.
-    pub(super) async fn most_recently_managed(
-        &self,
-        cluster_id: &ClusterId,
-        cluster: &Cluster,
-    ) -> Option<HsmId> {
-        let mut newest: Option<(u64, &HsmId)> = None;
-        for (id, _) in cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()) {
+    /// The API has no way to name an HSM, so if none has everything, this returns the best one, and logs what that
+    /// lacks. HSMs that are down are restarted first. If no HSM can be read, any HSM is returned.
+    pub(super) async fn source_of_backup(&self, cluster_id: &ClusterId, cluster: &Cluster) -> Option<HsmId> {
+        let ids =
+            Vec::from_iter(cluster.hsms.iter().filter(|(_, hsm)| hsm.deleted.is_none()).map(|(id, _)| id));
+        let mut members = Vec::new();
+        for id in &ids {
             if self.supervisor.was_started(id) && self.supervisor.down_reason(id).is_some() {
                 self.restart(cluster_id, id).await;
             }
-            if let Some(time) = self.supervisor.last_managed_at(id).await
-                && newest.is_none_or(|(newest_time, _)| time > newest_time)
-            {
-                newest = Some((time, id));
+            // An HSM that is joining does not run yet, and has only what it was copied from.
+            if self.supervisor.was_started(id) {
+                members.push((self.paths.hsm(cluster_id, id), self.supervisor.snapshot(id).await));
             }
         }
-        let any = || cluster.hsms.iter().find(|(_, hsm)| hsm.deleted.is_none()).map(|(id, _)| id);
-        newest.map(|(_, id)| id).or_else(any).cloned()
+
+        let read = |(directory, snapshot): (PathBuf, _)| {
+            Some(Candidate::new(&directory, backup_of(&directory, snapshot).ok()?))
+        };
+        let choice = blocking(move || Ok(source::choose(members.into_iter().filter_map(read).collect())));
+        let Ok(Some(Choice { source, gaps, .. })) = choice.await else {
+            return ids.first().copied().cloned();
+        };
+        if let Some(gaps) = gaps {
+            tracing::warn!(cluster = %cluster_id, "the backup is incomplete, because {gaps}");
+        }
+        ids.into_iter().find(|id| self.paths.hsm(cluster_id, id) == source.directory).cloned()
     }
 
     async fn read_seed(&self, id: &ClusterId) -> Result<Backup, ApiError> {

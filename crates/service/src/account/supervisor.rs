@@ -137,21 +137,6 @@ impl Supervisor {
         timeout(ENGINE_TIMEOUT, engine.snapshot()).await.ok().flatten()
     }
 
-    /// Returns the time of the last record in a running HSM's audit log, or `None` if the HSM is down or does not
-    /// respond. The time is 0 if nothing has been logged since the HSM's creation, or the log cannot be read.
-    pub(super) async fn last_managed_at(&self, id: &HsmId) -> Option<u64> {
-        let engine = self.engine(id)?;
-        let hsm = self.snapshot(id).await?;
-        // `audit_part` returns the records after a sequence number, so ask for those after the last but one.
-        let before_last = hsm.audit_head().sequence.saturating_sub(1);
-        let part = engine.with_store(move |store| store.audit_part(before_last).ok());
-        let part = timeout(ENGINE_TIMEOUT, part).await.ok().flatten().flatten();
-        let records = part.and_then(|part| part.records().ok()).unwrap_or_default();
-        // Record 0 only marks the HSM's creation.
-        let last = records.last().filter(|record| record.sequence > 0);
-        Some(last.map_or(0, |record| record.time))
-    }
-
     /// Gives a running HSM a new list of its cluster's members. Its key replication and its engine each have a copy.
     pub(super) async fn set_members(&self, id: &HsmId, members: Vec<Member>) {
         if let Some(Instance::Running(running)) = self.instances().get(id) {

@@ -100,7 +100,9 @@ impl Share {
                 "Key shared successfully",
                 "The key cannot be shared: it is public, a session's, the user's own, or shared with 7 users",
             ),
-            Sharing::Unshare => ("Key unshared successfully", "The key is not shared with this user"),
+            Sharing::Unshare | Sharing::UnshareIfShared => {
+                ("Key unshared successfully", "The key is not shared with this user")
+            }
         };
         let no_such_user = format!("User does not exist: crypto-user {}", self.username);
         let needed = format!(

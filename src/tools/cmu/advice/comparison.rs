@@ -1,5 +1,6 @@
 //! Advice after `compareHSM`, on how to make the other servers match the *source*: the server whose users and keys the
-//! operator has declared to be right. No suggested step changes the source.
+//! operator has declared to be right. No suggested step changes the source, except to give it credentials that it has
+//! missed.
 //!
 //! `compareHSM` itself prints a plan, which is a list of copy commands. Scripts may run that plan unattended, so it
 //! removes nothing, and removals appear only in this advice.
@@ -11,10 +12,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::steps::{Steps, on_each};
-use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS};
+use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS, has_newer_credentials};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::others::OtherDifference;
-use crate::tools::cmu::compare::{CopyPlan, Inventories, Inventory, Items, Labels, Name, format_servers};
+use crate::tools::cmu::compare::{
+    CopyPlan, Inventories, Inventory, Items, Labels, Name, NewerCopy, format_servers,
+};
 use crate::ui::plural::counted;
 use protocol::key::KeyHandle;
 
@@ -37,6 +40,8 @@ pub(in crate::tools::cmu) struct Comparison<'a> {
     pub(in crate::tools::cmu) inventories: &'a Inventories,
     /// The copies that each of the other servers needs.
     pub(in crate::tools::cmu) plans: &'a [CopyPlan],
+    /// The copies of the credentials that the source has missed.
+    pub(in crate::tools::cmu) newer_copies: &'a [NewerCopy],
     /// The differences in stored certificates and mutual TLS.
     pub(in crate::tools::cmu) others: &'a [OtherDifference],
     /// The labels with which the advice names keys.
@@ -78,7 +83,13 @@ impl Comparison<'_> {
     /// keys are removed.
     pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
-        let mut hints = Vec::new();
+        let mut hints = Vec::from_iter(self.older_credentials_hint(session));
+        if !self.newer_copies.is_empty() {
+            let copies = self.newer_copies.iter();
+            let steps =
+                copies.fold(Steps::new(session), |steps, copy| steps.on_server(copy.from, &copy.line));
+            hints.push(format!("To give server {source} the newer credentials first: {}", steps.text()));
+        }
         let are_all_compared = self.inventories.missing.is_empty();
         let can_copy = are_all_compared && !self.plans.iter().all(CopyPlan::is_empty);
         if can_copy && !self.is_plan_condensed {
@@ -111,6 +122,31 @@ impl Comparison<'_> {
         }
         hints.extend(removals);
         hints
+    }
+
+    /// Returns how to replace the credentials that are newer than the source's, which `syncHSM` leaves as they are.
+    /// If the source has merely missed them, no hint offers to undo them.
+    fn older_credentials_hint(&self, session: &Session<'_>) -> Option<String> {
+        let source = self.inventories.of(self.source)?;
+        let mut steps = Steps::new(session);
+        let mut names = BTreeSet::new();
+        for destination in &self.inventories.compared {
+            for name in
+                source.users.keys().filter(|name| self.newer_copies.iter().all(|copy| copy.name != **name))
+            {
+                if destination
+                    .details(name)
+                    .zip(source.details(name))
+                    .is_some_and(|(its, own)| has_newer_credentials(its, own))
+                {
+                    steps = steps.on_server(self.source, format!("syncUser {name} {}", destination.number));
+                    names.insert(name.to_string());
+                }
+            }
+        }
+        let names = Vec::from_iter(names).join(", ");
+        (!names.is_empty())
+            .then(|| format!("If you mean to put back the older credentials of {names}: {}", steps.text()))
     }
 
     /// Returns a hint for each user who would stay locked out on some servers. The hint unlocks the user in server

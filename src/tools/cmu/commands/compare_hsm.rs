@@ -12,7 +12,7 @@ use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
 use crate::tools::cmu::compare::{
-    self, CopyPlan, Difference, Inventories, Items, Labels, Name, NotCompared, Selection, Skipped,
+    self, CopyPlan, Difference, Inventories, Items, Labels, Name, NewerCopy, NotCompared, Selection, Skipped,
     copies_of_newer_credentials, fetch_inventories, find_differences, format_differences, format_for_screen,
     format_servers, plan_copies,
 };
@@ -110,7 +110,8 @@ impl Action for CompareHsm {
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
-            let newer = newer_credentials(session, &inventories, source);
+            let newer_copies = newer_credentials(session, &inventories, source);
+            let newer = newer_lines(session, &newer_copies);
             let full_plan = plan_text(source, &plans, &newer, "");
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
@@ -127,6 +128,7 @@ impl Action for CompareHsm {
                 source,
                 inventories: &inventories,
                 plans: &plans,
+                newer_copies: &newer_copies,
                 others: &settings.certificates,
                 labels: &labels,
                 is_brief: screen.is_some(),
@@ -325,12 +327,21 @@ fn plan_copies_from(
     Ok(planned.collect())
 }
 
-/// Returns the command lines that copy the credentials which the source has missed.
-fn newer_credentials(session: &mut Session<'_>, inventories: &Inventories, source: usize) -> Vec<String> {
+/// Returns the copies of the credentials that the source has missed.
+fn newer_credentials(session: &Session<'_>, inventories: &Inventories, source: usize) -> Vec<NewerCopy> {
     let own_cluster =
         session.clusters().into_iter().find(|cluster| cluster.contains(&source)).unwrap_or_default();
     let copies = |from| copies_of_newer_credentials(&inventories.compared, from, &own_cluster);
-    let lines = inventories.of(source).map(copies).unwrap_or_default();
+    inventories.of(source).map(copies).unwrap_or_default()
+}
+
+/// Returns the command lines for those copies, and adds them to the JSON.
+fn newer_lines(session: &mut Session<'_>, copies: &[NewerCopy]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for on_one_server in copies.chunk_by(|one, next| one.from == next.from) {
+        lines.extend(on_one_server.first().map(|copy| format!("server {}", copy.from)));
+        lines.extend(on_one_server.iter().map(|copy| copy.line.clone()).chain(["exit".to_owned()]));
+    }
     if !lines.is_empty() {
         session.tally.add_json_field("newer_credentials", || json!(lines));
     }

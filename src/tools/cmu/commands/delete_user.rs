@@ -16,7 +16,8 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Deletes a CO, a PRECO or a CU from every server, or in server mode from the selected one. A user who is logged in
 cannot be deleted. The command does not prompt for confirmation, but deletes nothing unless every server accepts the
-change.
+change. A CU's shares of keys end on every HSM of the cluster, even in server mode, and no copy of the user restores
+them.
 
 A CU who owns keys cannot be deleted. Nor can a CU without whom a key would have fewer users than its M value: the
 key's owner must first share it with another CU. With -abandonKeys after the name, that CU is deleted anyway, and

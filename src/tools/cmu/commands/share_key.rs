@@ -1,6 +1,5 @@
 //! The `shareKey` command.
 
-use crate::tools::cmu::advice::sharing::shares_on;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::arguments::{KEY_HANDLE, SHARING};
 use crate::tools::cmu::caution::confirm_with_banner;
@@ -8,7 +7,7 @@ use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::fan_out::share::Share;
 use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
-use client::cluster::{ServerError, ServerResult};
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::{self, DescribeKey, Sharing};
 use protocol::quorum::ListTokens;
@@ -25,8 +24,8 @@ commas; listUsers shows them.
 Those users can use the key, but cannot change, share or delete it. Public keys need no sharing, because every user
 can use them.
 
-A server refuses to end a share that it lacks. With -ifShared after the 0, each share ends on the servers that have
-it, and the command does not prompt for confirmation.",
+A server refuses to end a share that it lacks. With -ifShared after the 0, each share ends wherever it exists or is
+still to arrive by replication, and the command does not prompt for confirmation.",
     example: "shareKey 262177 4,6 1",
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |args| {
@@ -36,7 +35,7 @@ it, and the command does not prompt for confirmation.",
         let share = Share { handle, users, sharing };
         match (args.has(&IF_SHARED), sharing) {
             (false, _) => Ok(Box::new(share)),
-            (true, Sharing::Unshare) => Ok(Box::new(UnshareIfShared(share))),
+            (true, Sharing::Unshare | Sharing::UnshareIfShared) => Ok(Box::new(UnshareIfShared(Share { sharing: Sharing::UnshareIfShared, ..share }))),
             (true, Sharing::Share) => Err(UsageError::Invalid { word: "1".to_owned(), expected: "0, which -ifShared needs" }),
         }
     },
@@ -46,7 +45,7 @@ const USERS: Argument = Argument::word("user-ids", Kind::UserIds);
 
 const IF_SHARED: Argument = Argument::switch("-ifShared").overriding();
 
-/// An unshare that leaves out each server and each user without the share.
+/// An unshare that needs no share, and leaves out each server that lacks the key or the users.
 struct UnshareIfShared(Share);
 
 impl Action for Share {
@@ -82,19 +81,16 @@ impl Action for UnshareIfShared {
         let scope = session.scope();
         session.reconnect(&scope);
         let checked = share.check_users(session)?;
-        let shares = shares_on(session, &scope, handle);
+        let mut skipped = checked.servers_without_users()?;
         let described = session
             .without_fault_count(async |cluster| cluster.read(&scope, DescribeKey { handle }).await)?;
-        // If no server has the key, all are asked, so that their refusals are shown.
-        let is_done = |(number, described): &(usize, ServerResult<_>)| match shares.get(number) {
-            Some(holders) => share.operation_among(holders).users.is_empty(),
-            None => !shares.is_empty() && *described == Err(ServerError::Refused(Refusal::InvalidHandle)),
-        };
-        let skipped =
-            scope.iter().copied().zip(described).filter(is_done).map(|(number, _)| number).collect();
-        if skipped == scope {
-            session.console.print(&format!("Key {handle} is not shared with these users\n"));
-            return Ok(());
+        let lacks_key = Err(ServerError::Refused(Refusal::InvalidHandle));
+        skipped.extend(
+            scope.iter().zip(described).filter(|(_, it)| *it == lacks_key).map(|(number, _)| *number),
+        );
+        // If no server could make the change, all are asked, so that their refusals are shown.
+        if scope.iter().all(|number| skipped.contains(number)) {
+            skipped.clear();
         }
         let change = Change {
             share: Some(checked),
@@ -103,8 +99,7 @@ impl Action for UnshareIfShared {
         };
         // As for a share by name, the probe settles which servers take part.
         change.run_after_probe(session, ListTokens, |session, servers| {
-            UserLists(Vec::from_iter(shares_on(session, servers, handle)))
-                .request(|holders| share.operation_among(holders))
+            UserLists::read(session, servers).request(|users| share.operation_among(users))
         })
     }
 }

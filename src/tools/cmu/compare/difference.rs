@@ -4,7 +4,6 @@
 //! same, the result is a line such as `Key 7: servers 0,1: owner alice; server 2: owner bob`. For values such as
 //! passwords, the HSMs reveal only fingerprints, which are keyed hashes. The output has [`Letters`] in their place.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
@@ -13,7 +12,7 @@ use super::inventory::{Inventory, Name};
 use super::labels::Labels;
 use super::plan::Items;
 use super::ranges::format_ranges;
-use crate::tools::advice::{has_newer_credentials, has_same_credentials};
+use crate::tools::advice::{has_same_credentials, supersedes};
 use protocol::compare::{Fingerprint, KeyFingerprint, UserDetails, UserFingerprint};
 use protocol::key::KeyHandle;
 
@@ -131,11 +130,10 @@ pub(in crate::tools::cmu) fn newest_credentials<'a>(
     name: &Name,
 ) -> Option<(&'a Inventory, &'a UserDetails)> {
     let copies = || all.iter().filter_map(|inventory| Some((*inventory, inventory.details(name)?)));
-    let (inventory, newest) = copies().min_by_key(|(_, details)| Reverse(details.stamp))?;
-    let mut others = copies().filter(|(_, details)| !has_same_credentials(details, newest)).peekable();
-    let is_known =
-        others.peek().is_some() && others.all(|(_, details)| has_newer_credentials(newest, details));
-    is_known.then_some((inventory, newest))
+    copies().find(|(_, newest)| {
+        let mut others = copies().filter(|(_, details)| !has_same_credentials(details, newest)).peekable();
+        others.peek().is_some() && others.all(|(_, details)| supersedes(newest, details))
+    })
 }
 
 /// Returns whether a key is identical on all servers. This is the fast path for most keys. The three slices

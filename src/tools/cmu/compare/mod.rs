@@ -28,7 +28,7 @@ pub(super) use difference::{Difference, find_differences, format_differences, fo
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
 pub(super) use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
-pub(super) use newer_users::copies_of_newer_credentials;
+pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copies};
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;

@@ -4,20 +4,27 @@
 //! of its own cluster has a newer one, the repair copies from there. A clone's newer password is no reason to change
 //! the source, because the clone may have got it in a drill.
 
-use std::collections::BTreeMap;
-
 use super::difference::newest_credentials;
-use super::inventory::Inventory;
-use crate::tools::advice::{has_newer_credentials, has_same_credentials};
+use super::inventory::{Inventory, Name};
+use crate::tools::advice::{has_same_credentials, supersedes};
 
-/// Returns the command lines that give all servers the newer credentials. `own_cluster` has the source's members.
+/// A `syncUser` that brings newer credentials to one server.
+pub(in crate::tools::cmu) struct NewerCopy {
+    pub(in crate::tools::cmu) name: Name,
+    /// The server on which the command is to run.
+    pub(in crate::tools::cmu) from: usize,
+    pub(in crate::tools::cmu) line: String,
+}
+
+/// Returns the copies that give all servers the newer credentials, in the order of the servers on which they run.
+/// `own_cluster` has the source's members.
 pub(in crate::tools::cmu) fn copies_of_newer_credentials(
     all: &[Inventory],
     source: &Inventory,
     own_cluster: &[usize],
-) -> Vec<String> {
+) -> Vec<NewerCopy> {
     let members: Vec<_> = all.iter().filter(|inventory| own_cluster.contains(&inventory.number)).collect();
-    let mut by_server: BTreeMap<usize, Vec<String>> = BTreeMap::new();
+    let mut copies = Vec::new();
     for name in source.users.keys() {
         let Some((from, newest)) = newest_credentials(&members, name) else { continue };
         let (Some(own), Some(user)) = (source.details(name), from.users.get(name)) else { continue };
@@ -25,11 +32,11 @@ pub(in crate::tools::cmu) fn copies_of_newer_credentials(
             continue;
         }
         // A server that lacks the user gets the source's credentials from the plan, which runs first.
-        let is_outdated = |to: &&Inventory| has_newer_credentials(newest, to.details(name).unwrap_or(own));
-        let copies = all.iter().filter(is_outdated).map(|to| format!("syncUser {} {}", user.id, to.number));
-        by_server.entry(from.number).or_default().extend(copies);
+        for to in all.iter().filter(|to| supersedes(newest, to.details(name).unwrap_or(own))) {
+            let line = format!("syncUser {} {}", user.id, to.number);
+            copies.push(NewerCopy { name: name.clone(), from: from.number, line });
+        }
     }
-    let in_server_mode =
-        |(number, copies)| [vec![format!("server {number}")], copies, vec!["exit".to_owned()]].concat();
-    by_server.into_iter().flat_map(in_server_mode).collect()
+    copies.sort_by_key(|copy| copy.from);
+    copies
 }

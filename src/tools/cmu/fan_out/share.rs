@@ -52,15 +52,20 @@ impl Share {
         ShareKey { handle: self.handle, users, sharing: self.sharing }
     }
 
-    /// Like [`operation`](Self::operation), but leaves out the users who are not among `holders`.
-    pub(in crate::tools::cmu) fn operation_among(&self, holders: &[UserRow]) -> ShareKey {
-        let users = self.crypto_users().filter_map(|user| Some(user.find(holders)?.id)).collect();
+    /// Like [`operation`](Self::operation), but leaves out the users whom that server lacks.
+    pub(in crate::tools::cmu) fn operation_among(&self, users: &[UserRow]) -> ShareKey {
+        let users = self.crypto_users().filter_map(|user| Some(user.find(users)?.id)).collect();
         ShareKey { handle: self.handle, users, sharing: self.sharing }
     }
 
     pub(in crate::tools::cmu) fn command_line(&self) -> String {
         let users: Vec<_> = self.users.iter().map(ToString::to_string).collect();
-        format!("shareKey {} {} {}", self.handle, users.join(","), u8::from(self.sharing == Sharing::Share))
+        let sharing = match self.sharing {
+            Sharing::Share => "1",
+            Sharing::Unshare => "0",
+            Sharing::UnshareIfShared => "0 -ifShared",
+        };
+        format!("shareKey {} {} {sharing}", self.handle, users.join(","))
     }
 
     /// Returns the users, with the type CU added to each name that has no type. Keys are shared only with CUs, so a CO
@@ -76,6 +81,19 @@ impl Share {
 }
 
 impl CheckedShare {
+    /// Returns the servers that have listed none of the command's users. Fails if no server has one of the users.
+    pub(in crate::tools::cmu) fn servers_without_users(&self) -> Result<Vec<usize>, Stop> {
+        let lists = &self.lists.0;
+        let is_unknown = |user: &UserRef| lists.iter().all(|(_, users)| user.find(users).is_none());
+        if let Some(user) = self.share.crypto_users().find(is_unknown).filter(|_| !lists.is_empty()) {
+            return Err(Stop::failed(format!(
+                "no server that responded has user {user}; listUsers shows the IDs"
+            )));
+        }
+        let lacking = lists.iter().filter(|(_, users)| self.share.operation_among(users).users.is_empty());
+        Ok(lacking.map(|(number, _)| *number).collect())
+    }
+
     /// Returns whether it is unknown whom one of the IDs means on server `number`. That is so if the server's users
     /// have not been read, or if the server had no user with that ID, because it may give the ID to anybody later.
     pub(super) fn is_unchecked_on(&self, number: usize) -> bool {

@@ -72,7 +72,7 @@ fn fail_if_members_were_missed(session: &mut Session<'_>, handle: KeyHandle, tex
         Vec::from_iter(missed.iter().map(|(_, member)| format_address(&member.hostname, member.port)));
     session.print(&text);
     session.console.hint(
-        "Those HSMs have the key until they replicate. To delete it now, list them in the configuration.",
+        "If those HSMs have the key, they keep it until they replicate, or until deleteKey runs with a configuration that lists them.",
     );
     let reason =
         format!("key {handle} was not deleted on {}, which the configuration lacks", addresses.join(", "));

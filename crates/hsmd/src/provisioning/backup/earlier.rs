@@ -78,5 +78,5 @@ fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(
     let Content { hsm, settings, files, master } = content;
     // Convert through JSON, so that settings added since get their defaults.
     let settings = serde_json::from_value(serde_json::to_value(settings).ok()?).ok()?;
-    Some(Backup { hsm: hsm.into().migrated(), settings, files, master })
+    Some(Backup { hsm: hsm.into().migrated(), settings, files, made: None, master })
 }

@@ -11,6 +11,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
 use zeroize::Zeroizing;
 
 use super::pki::ManufacturerPki;
@@ -37,12 +39,14 @@ pub struct Backup {
     /// clone family, which consists of a cluster and all its clones. If the setting `client_ca` is a relative path,
     /// that file is here too.
     pub files: BTreeMap<String, Zeroizing<Vec<u8>>>,
+    /// When the backup was made, to the second. Releases before 2.0.0 did not record that.
+    made: Option<OffsetDateTime>,
     /// The master key that encrypts the keys in `hsm`. A clone gets a new master key.
     master: Zeroizing<Vec<u8>>,
 }
 
 /// The encrypted part of a backup. The HSM is a store snapshot and the settings are JSON. Both are versioned
-/// separately, so this format need not change with them.
+/// separately, so this format need not change with them. Since release 2.0.0, the backup's Unix time follows.
 #[derive(Serialize, Deserialize)]
 struct Content {
     snapshot: Zeroizing<Vec<u8>>,
@@ -158,7 +162,8 @@ impl Backup {
         let names = file_names(&settings);
         let files = names.into_iter().map(|name| Ok((name.to_owned(), read(name)?)));
         let files = files.collect::<Result<_, BackupError>>()?;
-        Ok(Self { hsm, settings, files, master: read(MASTER)? })
+        let made = Some(OffsetDateTime::now_utc().truncate_to_second());
+        Ok(Self { hsm, settings, files, made, master: read(MASTER)? })
     }
 
     /// Encrypts the backup into a new file. The key file is created if it does not exist.
@@ -252,20 +257,29 @@ impl Backup {
     }
 
     fn encode(&self) -> Option<Zeroizing<Vec<u8>>> {
-        let Self { hsm, settings, files, master } = self;
+        let Self { hsm, settings, files, made, master } = self;
         let content = Content {
             snapshot: Zeroizing::new(store::snapshot(hsm).ok()?),
             settings: serde_json::to_string(settings).ok()?,
             files: files.clone(),
             master: master.clone(),
         };
-        postcard::to_stdvec(&content).map(Zeroizing::new).ok()
+        postcard::to_stdvec(&(content, made.map(OffsetDateTime::unix_timestamp))).map(Zeroizing::new).ok()
     }
 
     fn decode(plaintext: &[u8]) -> Option<Self> {
-        let Content { snapshot, settings, files, master } = postcard::from_bytes(plaintext).ok()?;
+        let (Content { snapshot, settings, files, master }, rest) =
+            postcard::take_from_bytes(plaintext).ok()?;
+        let seconds: Option<i64> = postcard::from_bytes(rest).unwrap_or_default();
+        let made = seconds.and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok());
         let hsm = Hsm::read_snapshot(&snapshot).ok()?;
-        Some(Self { hsm, settings: serde_json::from_str(&settings).ok()?, files, master })
+        Some(Self { hsm, settings: serde_json::from_str(&settings).ok()?, files, made, master })
+    }
+
+    /// Returns when the backup was made, as in `2027-01-05T12:00:00Z`, if that is known.
+    #[must_use]
+    pub fn time_made(&self) -> Option<String> {
+        self.made?.format(&Rfc3339).ok()
     }
 
     /// Returns the HSM with its keys encrypted under another master key.

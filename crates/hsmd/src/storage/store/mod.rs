@@ -13,8 +13,7 @@
 //! others.
 
 pub mod audit;
-mod backend;
-mod deletion;
+mod file;
 mod header;
 mod journal;
 mod opening;
@@ -22,9 +21,7 @@ mod overlay;
 mod quiet_panics;
 mod tables;
 
-use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
 
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase, WriteTransaction};
 
@@ -33,24 +30,19 @@ use files::os_error_text;
 use hsm::{EVENTS, Event, Hsm};
 use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot};
 
+pub(crate) use file::StoreFile;
 pub(crate) use tables::snapshot;
 
 /// An open store. A lock keeps other processes from writing to it.
 pub struct Store {
     database: Database,
     mode: Mode,
-    /// The file's path, or `None` for other backends.
-    path: Option<PathBuf>,
-    /// The open file, if its [`deletion`] is to be noticed.
-    watched_file: Option<File>,
+    /// The open file. `None` for other backends, and for a store that is only read.
+    file: Option<StoreFile>,
     /// The number of the last decision that was committed.
     last: u64,
-    /// The number of decisions after the newest snapshot.
-    since_snapshot: u64,
-    /// How many of those decisions have deleted a user.
-    user_deletions: usize,
-    /// Whether the snapshot or one of those decisions is of an earlier release, and is converted at every start.
-    is_migrated: bool,
+    /// How much more may be committed before a snapshot is due, in decisions.
+    until_snapshot: u64,
 }
 
 /// How commits are written.
@@ -101,19 +93,16 @@ const RESTORE: &str = "if another member is intact, replace this HSM with `hsmd 
 /// The number of decisions between snapshots. Replaying this many at startup usually takes tens of milliseconds.
 const SNAPSHOT_EVERY: u64 = 4096;
 
-/// The number of deletions of users that make a snapshot due early. Each deletion visits every key,
-/// and so can take longer to replay than thousands of other decisions.
-const MAX_USER_DELETIONS: usize = 8;
+/// The number of decisions that a deletion of a user counts as. Such a deletion visits every key, and so takes much
+/// longer to replay.
+const USER_DELETION_WEIGHT: u64 = SNAPSHOT_EVERY / 8;
 
-/// The free bytes that a snapshot needs if it only serves to speed up the next start. This is several times the
-/// snapshot of a full HSM. A snapshot that fills the disk stops all changes, and a faster start is not worth that.
-const AMPLE_SPACE: u64 = 256 * 1024 * 1024;
+/// The number of decisions after which a snapshot that did not fit on the disk is tried again.
+const SNAPSHOT_POSTPONEMENT: u64 = SNAPSHOT_EVERY / 8;
 
 impl Store {
-    /// Returns the path of the store's file, if it has one.
-    #[must_use]
-    pub fn path(&self) -> Option<&Path> {
-        self.path.as_deref()
+    pub(crate) fn file(&self) -> Option<StoreFile> {
+        self.file.clone()
     }
 
     /// Returns whether the store is deleted when the process exits.
@@ -136,26 +125,29 @@ impl Store {
         let transaction = self.begin_write()?;
         write_rows(&transaction, &rows)?;
         self.finish_write(transaction)?;
-        self.since_snapshot = self.since_snapshot.saturating_add(last.saturating_sub(self.last));
-        self.user_deletions += decisions.iter().filter(|events| deletes_user(events)).count();
+        self.until_snapshot = self.until_snapshot.saturating_sub(decisions.iter().copied().map(weight).sum());
         self.last = last;
         Ok(())
     }
 
-    /// Writes a snapshot and deletes the history before it, if enough decisions or deletions of users have accumulated.
+    /// Writes a snapshot and deletes the history before it, if enough decisions have accumulated and the disk has room.
     ///
     /// # Errors
     ///
     /// See [`commit`](Self::commit).
     pub fn compact(&mut self, hsm: &Hsm) -> Result<(), StoreError> {
-        let is_due_early =
-            (self.is_migrated || self.user_deletions >= MAX_USER_DELETIONS) && self.has_ample_space();
-        if self.since_snapshot < SNAPSHOT_EVERY && !is_due_early {
+        if self.until_snapshot > 0 {
+            return Ok(());
+        }
+        let snapshot = snapshot(hsm).map_err(|_| StoreError::Record(self.last))?;
+        // A snapshot that fills the disk would stop all changes, and it only serves to speed up the next start.
+        if self.file.as_ref().is_some_and(|file| !disk::has_room(file.as_file(), snapshot.len() as u64)) {
+            self.until_snapshot = SNAPSHOT_POSTPONEMENT;
             return Ok(());
         }
         // Use one transaction, so that a crash leaves either the old history or the snapshot.
         let transaction = self.begin_write()?;
-        write_snapshot(&transaction, self.last, hsm)?;
+        write_snapshot(&transaction, self.last, &snapshot)?;
         transaction
             .open_table(SNAPSHOTS)
             .map_err(failed)?
@@ -167,15 +159,8 @@ impl Store {
             .retain_in(..=self.last, |_, _| false)
             .map_err(failed)?;
         self.finish_write(transaction)?;
-        self.since_snapshot = 0;
-        self.user_deletions = 0;
-        self.is_migrated = false;
+        self.until_snapshot = SNAPSHOT_EVERY;
         Ok(())
-    }
-
-    /// Returns whether the store can grow by [`AMPLE_SPACE`].
-    pub(crate) fn has_ample_space(&self) -> bool {
-        self.path().is_none_or(|path| disk::space_to_grow(path).is_some_and(|free| free >= AMPLE_SPACE))
     }
 
     /// Shrinks the file if much of it is free.
@@ -188,8 +173,8 @@ impl Store {
     }
 
     fn begin_write(&self) -> Result<WriteTransaction, StoreError> {
-        // If the deletion were noticed only after the commit, the audit log would show a refused change as a success.
-        self.refuse_if_deleted()?;
+        // If a deletion were noticed only after the commit, the audit log would show a refused change as a success.
+        self.refuse_if_lost()?;
         match self.mode {
             Mode::ReadOnly => Err(StoreError::ReadOnly),
             Mode::ReadWrite => begin_two_phase(&self.database),
@@ -199,12 +184,17 @@ impl Store {
 
     fn finish_write(&self, transaction: WriteTransaction) -> Result<(), StoreError> {
         transaction.commit().map_err(failed)?;
-        self.refuse_if_deleted()
+        self.refuse_if_lost()
+    }
+
+    fn refuse_if_lost(&self) -> Result<(), StoreError> {
+        Ok(self.file.as_ref().map_or(Ok(()), StoreFile::refuse_if_lost)?)
     }
 }
 
-fn deletes_user(events: &[Event]) -> bool {
-    events.iter().any(|event| matches!(event, Event::UserDeleted(_)))
+/// Returns how much a decision brings the next snapshot forward.
+fn weight(events: &[Event]) -> u64 {
+    if events.iter().any(|event| matches!(event, Event::UserDeleted(_))) { USER_DELETION_WEIGHT } else { 1 }
 }
 
 /// Begins a two-phase transaction.

@@ -15,14 +15,15 @@ use redb::{
     Builder, Database, DatabaseError, ReadableDatabase, ReadableTable, StorageBackend, WriteTransaction,
 };
 
-use super::backend::StoreFile;
+use super::file::StoreFile;
 use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::quiet_panics::catch_quietly;
-use super::tables::{HISTORY, SNAPSHOTS, read_table, write_rows, write_snapshot};
-use super::{Mode, Store, StoreError, add_rows, audit, begin_two_phase, deletes_user, deletion, failed};
+use super::tables::{HISTORY, SNAPSHOTS, read_table, snapshot, write_rows, write_snapshot};
+use super::{Mode, SNAPSHOT_EVERY, Store, StoreError, add_rows, audit, begin_two_phase, failed, weight};
 use crate::storage::disk;
+use crate::storage::private_files::Durability;
 use hsm::{Event, Hsm, Replay, StoredFormatError};
 
 /// The size of redb's page cache, in bytes. Its default is 1 GiB, for each HSM.
@@ -89,35 +90,54 @@ impl Store {
     /// Fails if it does not exist, is in use, or cannot be read.
     pub fn open(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::options().read(true).write(true).open(path)?;
-        let watched_file = deletion::watch(&file)?;
         lock(|| file.try_lock())?;
+        let opened = Self::open_locked(&StoreFile::new(file, path, Durability::Durable)?, Some(path))?;
+        // Loses nothing: if an earlier release has left a journal file, `load` has moved its changes into the store.
+        match fs::remove_file(journal::path(path)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
+            Ok(()) | Err(_) => Ok(opened),
+        }
+    }
+
+    /// Opens the file of a store again, after that store has failed and was dropped.
+    pub(crate) fn reopen(file: &StoreFile) -> Result<(Self, Hsm), StoreError> {
+        lock(|| file.as_file().try_lock())?;
+        Self::open_locked(file, None)
+    }
+
+    /// Like [`reopen`](Self::reopen), but changes nothing, and rejects commits.
+    pub(crate) fn reopen_to_read(file: &StoreFile) -> Result<Self, StoreError> {
+        lock(|| file.as_file().try_lock_shared())?;
+        Self::verify(&builder(), file.as_file().try_clone()?, None).map(|(store, _)| store)
+    }
+
+    /// Verifies and loads a file. `path` is where an earlier release may have left its journal.
+    fn open_locked(file: &StoreFile, path: Option<&Path>) -> Result<(Self, Hsm), StoreError> {
         let was_repaired = Rc::new(Cell::new(false));
         let mut verifier = builder();
         let repaired = Rc::clone(&was_repaired);
         verifier.set_repair_callback(move |_| repaired.set(true));
-        Self::verify(&verifier, file.try_clone()?, path)?;
+        Self::verify(&verifier, file.as_file().try_clone()?, path)?;
+        file.refuse_if_lost()?;
         if was_repaired.get() {
             // redb had to repair the store, so it was not closed cleanly, perhaps because a sync failed. Some of its
             // pages may then exist only in the kernel's cache, so write them all again.
-            disk::rewrite(&file)?;
+            disk::rewrite(file.as_file())?;
         }
-        let file = StoreFile::synced(file);
-        prefer_newest_commit(&file)?;
-        let database = builder().create_with_backend(file);
-        let (store, hsm) = Self::load(database.map_err(unreadable)?, Some(path), Mode::ReadWrite)?;
-        // Loses nothing: if an earlier release has left a journal file, `load` has moved its changes into the store.
-        match fs::remove_file(journal::path(path)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
-            Ok(()) | Err(_) => Ok((Self { watched_file, ..store }, hsm)),
-        }
+        prefer_newest_commit(file)?;
+        let database = builder().create_with_backend(file.clone()).map_err(unreadable)?;
+        let (store, hsm) = Self::load(database, path, Mode::ReadWrite)?;
+        Ok((Self { file: Some(file.clone()), ..store }, hsm))
     }
 
     /// Opens a store that this process has just created, and deletes when it exits. It is neither verified nor synced.
     pub(crate) fn open_temporary(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::options().read(true).write(true).open(path)?;
         lock(|| file.try_lock())?;
-        let database = builder().create_with_backend(StoreFile::unsynced(file)).map_err(unreadable)?;
-        Self::load(database, Some(path), Mode::Temporary)
+        let file = StoreFile::new(file, path, Durability::Temporary)?;
+        let database = builder().create_with_backend(file.clone()).map_err(unreadable)?;
+        let (store, hsm) = Self::load(database, None, Mode::Temporary)?;
+        Ok((Self { file: Some(file), ..store }, hsm))
     }
 
     /// Like [`open`](Self::open), but creates, changes and removes no file, and rejects commits.
@@ -127,10 +147,8 @@ impl Store {
     /// See [`open`](Self::open).
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
-        let watched_file = deletion::watch(&file)?;
         lock(|| file.try_lock_shared())?;
-        let (store, hsm) = Self::verify(&builder(), file, path)?;
-        Ok((Self { watched_file, ..store }, hsm))
+        Self::verify(&builder(), file, Some(path))
     }
 
     /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
@@ -149,7 +167,7 @@ impl Store {
     }
 
     /// Checks every page of a locked file, and replays it. The returned store is read-only, and the file is unchanged.
-    fn verify(builder: &Builder, file: File, path: &Path) -> Result<(Self, Hsm), StoreError> {
+    fn verify(builder: &Builder, file: File, path: Option<&Path>) -> Result<(Self, Hsm), StoreError> {
         if file.metadata()?.len() == 0 {
             return Err(StoreError::Unreadable("the file is empty".to_owned()));
         }
@@ -164,7 +182,7 @@ impl Store {
             }
             let mut database = builder.create_with_backend(overlay).map_err(unreadable)?;
             let is_intact = database.check_integrity().map_err(unreadable)?;
-            if is_intact { Self::load(database, Some(path), Mode::ReadOnly) } else { Err(damaged()) }
+            if is_intact { Self::load(database, path, Mode::ReadOnly) } else { Err(damaged()) }
         });
         // redb panics on corrupt pages. A damaged store must be reported, not crash all HSMs.
         match opened.unwrap_or_else(|| Err(damaged()))? {
@@ -183,8 +201,9 @@ impl Store {
             None => None,
         };
         let (last_in_snapshot, mut rebuilt) = newest_snapshot(&transaction)?;
-        let (last, user_deletions) = replay(&transaction, last_in_snapshot, &mut rebuilt)?;
-        let is_migrated = rebuilt.is_migrated();
+        let (last, replayed) = replay(&transaction, last_in_snapshot, &mut rebuilt)?;
+        // Until the next snapshot, the data of an earlier release is converted at every start.
+        let until_snapshot = if rebuilt.is_migrated() { 0 } else { SNAPSHOT_EVERY.saturating_sub(replayed) };
         let hsm = rebuilt.finish();
         if let Some(journal) = journal {
             journal.verify(&transaction, &hsm)?;
@@ -192,21 +211,7 @@ impl Store {
         } else {
             transaction.abort().map_err(failed)?;
         }
-        let path = path.map(Path::to_owned);
-        let since_snapshot = last.saturating_sub(last_in_snapshot);
-        Ok((
-            Self {
-                database,
-                mode,
-                path,
-                watched_file: None,
-                last,
-                since_snapshot,
-                user_deletions,
-                is_migrated,
-            },
-            hsm,
-        ))
+        Ok((Self { database, mode, file: None, last, until_snapshot }, hsm))
     }
 }
 
@@ -218,20 +223,16 @@ fn newest_snapshot(tables: &WriteTransaction) -> Result<(u64, Replay), StoreErro
     Ok((number.value(), Replay::from_snapshot(value.value()).map_err(decode_error(number.value()))?))
 }
 
-/// Applies the decisions after `last`. Returns the number of the last one applied, and how many have deleted a user.
-fn replay(
-    tables: &WriteTransaction,
-    mut last: u64,
-    rebuilt: &mut Replay,
-) -> Result<(u64, usize), StoreError> {
-    let mut user_deletions = 0;
+/// Applies the decisions after `last`. Returns the number of the last one applied, and the [`weight`] of them all.
+fn replay(tables: &WriteTransaction, mut last: u64, rebuilt: &mut Replay) -> Result<(u64, u64), StoreError> {
+    let mut replayed = 0;
     for row in tables.open_table(HISTORY).map_err(failed)?.range(last.saturating_add(1)..).map_err(failed)? {
         let (number, events) = row.map_err(failed)?;
         last = number.value();
         let events = rebuilt.apply(events.value()).map_err(decode_error(last))?;
-        user_deletions += usize::from(deletes_user(&events));
+        replayed += weight(&events);
     }
-    Ok((last, user_deletions))
+    Ok((last, replayed))
 }
 
 /// Writes the first decision of a new store.
@@ -248,7 +249,7 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
     let mut rows = Vec::new();
     audit::add_rows(&mut rows, std::slice::from_ref(record))?;
     write_rows(transaction, &rows)?;
-    write_snapshot(transaction, 1, hsm)
+    write_snapshot(transaction, 1, &snapshot(hsm).map_err(|_| StoreError::Record(1))?)
 }
 
 /// Creates an empty database whose commits are not synced. A new store is of no use before it is complete, so the
@@ -256,7 +257,9 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
 fn create_file(path: &Path) -> Result<Database, StoreError> {
     match File::options().read(true).write(true).create_new(true).mode(0o600).open(path) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Err(StoreError::Exists),
-        file => builder().create_with_backend(StoreFile::unsynced(file?)).map_err(failed),
+        file => {
+            builder().create_with_backend(StoreFile::new(file?, path, Durability::Temporary)?).map_err(failed)
+        }
     }
 }
 

@@ -43,12 +43,14 @@ pub(super) fn write_rows(transaction: &WriteTransaction, rows: &[Row]) -> Result
     Ok(())
 }
 
+/// Inserts an encoded [`snapshot`].
 pub(super) fn write_snapshot(
     transaction: &WriteTransaction,
     number: u64,
-    hsm: &Hsm,
+    snapshot: &[u8],
 ) -> Result<(), StoreError> {
-    insert(transaction, SNAPSHOTS, number, (SNAPSHOT, &hsm.snapshot()))
+    transaction.open_table(SNAPSHOTS).map_err(failed)?.insert(number, snapshot).map_err(failed)?;
+    Ok(())
 }
 
 /// Encodes an HSM as a snapshot, including the format byte.

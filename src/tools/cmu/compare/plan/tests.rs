@@ -7,7 +7,7 @@ use protocol::user::{UserId, UserType};
 fn user(id: u32, name: &str, password: u8) -> UserFingerprint {
     let fingerprint = [password; 16];
     let details = UserDetails {
-        stamp: 0,
+        stamps: Default::default(),
         method: [0; 16],
         password: fingerprint,
         quorum_key: None,

@@ -1,0 +1,216 @@
+//! A store's open file, which notices if it is deleted or overwritten.
+//!
+//! If `rm` deletes the file, or `tar` puts another in its place, writes still succeed, but are lost when the process
+//! ends. If `cp` overwrites the file, a write would corrupt the new contents, or silently undo them. Either way, the
+//! file is *lost*, and is never written again.
+//!
+//! After a failure the store is reopened from this file, not from its path, which may lead to another store by then.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use redb::StorageBackend;
+
+use crate::storage::disk;
+use crate::storage::private_files::{Durability, parent};
+
+/// The number of bytes of redb's header. Every commit changes it, so two states of a store differ in it.
+const HEADER_SIZE: usize = 320;
+
+/// A store's file. Clones share it.
+///
+/// As redb's backend, it takes no lock. redb's own backend would lock ranges of the file, but a store is already
+/// protected by the `flock` that `opening` takes, and on macOS that lock blocks a range lock, even in the same process.
+#[derive(Clone, Debug)]
+pub(crate) struct StoreFile(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    file: File,
+    /// The directory in which the file was opened, under whatever name that has now.
+    directory: File,
+    /// A file that is not durable is neither synced nor watched.
+    durability: Durability,
+    /// Some file systems report 0 links for every file, so that a deletion cannot be noticed.
+    counts_links: bool,
+    /// What this process has left in the file, or `None` once the file has had anything else.
+    expected: Mutex<Option<Outline>>,
+}
+
+/// What tells one state of a file from another. The length betrays a copy that has not been completed yet.
+#[derive(Debug, PartialEq)]
+struct Outline {
+    length: u64,
+    /// The header, padded with zeros.
+    header: [u8; HEADER_SIZE],
+}
+
+impl Outline {
+    fn of(file: &File) -> io::Result<Self> {
+        let mut header = [0; HEADER_SIZE];
+        file.read_at(&mut header, 0)?;
+        Ok(Self { length: file.metadata()?.len(), header })
+    }
+
+    fn write(&mut self, offset: u64, data: &[u8]) {
+        self.length = self.length.max(offset.saturating_add(data.len() as u64));
+        let header = self.header.iter_mut().skip(usize::try_from(offset).unwrap_or(usize::MAX));
+        header.zip(data).for_each(|(byte, new)| *byte = *new);
+    }
+}
+
+impl StoreFile {
+    /// Wraps the file at `path`, which this process has created or locked.
+    pub(super) fn new(file: File, path: &Path, durability: Durability) -> io::Result<Self> {
+        let directory = File::open(parent(path))?;
+        let counts_links = file.metadata()?.nlink() > 0;
+        let expected = Mutex::new(Some(Outline::of(&file)?));
+        Ok(Self(Arc::new(Shared { file, directory, durability, counts_links, expected })))
+    }
+
+    /// Returns whether the file has been deleted or overwritten. If the system cannot tell, the answer is no.
+    pub(crate) fn is_lost(&self) -> bool {
+        let is_deleted = || self.0.counts_links && self.0.file.metadata().is_ok_and(|it| it.nlink() == 0);
+        self.is_watched() && (is_deleted() || self.unless_overwritten().is_err())
+    }
+
+    /// Returns whether the disk accepts writes again.
+    pub(crate) fn takes_writes(&self) -> bool {
+        disk::check_writable(&self.0.file, &self.0.directory).is_ok()
+    }
+
+    pub(super) fn refuse_if_lost(&self) -> io::Result<()> {
+        if self.is_lost() { Err(lost()) } else { Ok(()) }
+    }
+
+    pub(super) fn as_file(&self) -> &File {
+        &self.0.file
+    }
+
+    fn is_watched(&self) -> bool {
+        self.0.durability == Durability::Durable
+    }
+
+    /// Locks the expected outline, if the file still has it.
+    fn unless_overwritten(&self) -> io::Result<MutexGuard<'_, Option<Outline>>> {
+        let mut expected = self.0.expected.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.is_watched() {
+            expected.take_if(|expected| Outline::of(&self.0.file).is_ok_and(|found| found != *expected));
+        }
+        if expected.is_some() { Ok(expected) } else { Err(lost()) }
+    }
+
+    /// Changes the file, and the expected outline likewise.
+    fn change(
+        &self,
+        of_file: impl FnOnce(&File) -> io::Result<()>,
+        of_outline: impl FnOnce(&mut Outline),
+    ) -> io::Result<()> {
+        let mut expected = self.unless_overwritten()?;
+        let result = of_file(&self.0.file);
+        match (&result, expected.as_mut()) {
+            (Ok(()), Some(outline)) => of_outline(outline),
+            // A write that fails may have been done in part.
+            (Err(_), Some(outline)) => *outline = Outline::of(&self.0.file)?,
+            (_, None) => {}
+        }
+        result
+    }
+}
+
+impl StorageBackend for StoreFile {
+    fn len(&self) -> io::Result<u64> {
+        Ok(self.0.file.metadata()?.len())
+    }
+
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        drop(self.unless_overwritten()?);
+        self.0.file.read_exact_at(out, offset)
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        self.change(|file| file.set_len(length), |outline| outline.length = length)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        if self.is_watched() { self.0.file.sync_data() } else { Ok(()) }
+    }
+
+    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        self.change(|file| file.write_all_at(data, offset), |outline| outline.write(offset, data))
+    }
+
+    /// Dropping the file would not release the lock while a copy of its descriptor is open. The engine keeps the file
+    /// to reopen it, and a child process has a copy between `fork` and `exec`.
+    fn close(&self) -> io::Result<()> {
+        self.0.file.unlock()
+    }
+}
+
+fn lost() -> io::Error {
+    io::Error::other("the store has been deleted or replaced")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::{self, File};
+    use std::ops::Bound::Unbounded;
+    use std::path::PathBuf;
+
+    use redb::StorageBackend;
+    use redb::backends::FileBackend;
+    use tempfile::TempDir;
+
+    use crate::storage::store::Store;
+    use hsm::Event;
+
+    fn open_store() -> (Store, PathBuf, TempDir) {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("store");
+        Store::create(&path, &[Event::Started]).unwrap();
+        (Store::open(&path).unwrap().0, path, directory)
+    }
+
+    #[test]
+    fn an_open_store_has_only_its_flock_until_the_database_closes() {
+        let (store, path, _directory) = open_store();
+        let open = || File::options().read(true).write(true).open(&path).unwrap();
+
+        let has_range_lock =
+            FileBackend::new(open()).unwrap().query_lock_range(Unbounded, Unbounded).unwrap();
+        assert!(!has_range_lock);
+        assert!(open().try_lock_shared().is_err());
+
+        let _copy_of_descriptor = store.file();
+        drop(store);
+        assert!(open().try_lock().is_ok());
+    }
+
+    #[test]
+    fn a_deletion_during_a_write_fails_that_write() {
+        let (store, _, directory) = open_store();
+        let transaction = store.begin_write().unwrap();
+        drop(directory);
+        assert!(store.finish_write(transaction).is_err());
+    }
+
+    #[test]
+    fn a_file_that_is_overwritten_during_a_write_keeps_its_new_contents() {
+        for is_copy_complete in [true, false] {
+            let (mut store, path, _directory) = open_store();
+            let earlier = fs::read(&path).unwrap();
+            store.commit(&[&[Event::Started]]).unwrap();
+            let copied = if is_copy_complete { earlier } else { fs::read(&path).unwrap()[..8192].to_vec() };
+            let transaction = store.begin_write().unwrap();
+
+            fs::write(&path, &copied).unwrap();
+
+            assert!(store.finish_write(transaction).is_err());
+            drop(store);
+            assert!(fs::read(&path).unwrap() == copied);
+        }
+    }
+}
