@@ -51,7 +51,7 @@
 //! | `signing` | signs a quorum token or a second factor outside the HSMs |
 //! | `configure` | edits a configuration file |
 //! | `tools` | says what one command means; each command of the old tools has a file in `cmu/commands` or `kmu/commands` |
-//! | `hsms` | finds, starts, clones or breaks HSMs |
+//! | `hsms` | finds, starts, clones or breaks HSMs, or copies them for a rehearsal |
 //! | `runner` | decides which line runs next, and in which session |
 //! | `transcript` | reads, compares or writes a transcript or a Markdown page |
 //! | `translate` | converts a script for the old tools to `cloudhsm-cli` |

@@ -31,6 +31,7 @@ mod piped;
 mod process;
 mod program;
 mod redis;
+mod rehearsal;
 mod rounds;
 mod setup;
 mod signing;
@@ -52,6 +53,7 @@ const COMPARISONS: &[Named] = &[
     ("durable", durable::compare),
     ("full", full::compare),
     ("drift", drift::compare),
+    ("rehearsal", rehearsal::compare),
     ("distant", distant::compare),
     ("memory", memory::compare),
     ("signing", signing::compare),

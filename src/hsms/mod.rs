@@ -14,6 +14,7 @@ mod faults;
 mod kind;
 pub(crate) mod next;
 mod programs;
+pub(crate) mod rehearsal;
 mod sharing;
 mod start;
 
@@ -46,7 +47,7 @@ pub(crate) struct Clusters {
     /// The development cluster, or `None` if the HSMs come from a configuration file.
     pub(crate) dev: Option<DevCluster>,
     pub(crate) clone: OnceCell<DevCluster>,
-    /// One fault injector for each server, with those of the clone last. Empty if directives are refused.
+    /// One fault injector for each server, with those of the clone last. Empty if faults are refused.
     injectors: RefCell<Vec<Injector>>,
     injected: RefCell<Vec<faults::InjectedFault>>,
     /// The key handles and user IDs that `#! next` directives have chosen so far.
@@ -93,15 +94,15 @@ impl Site {
 }
 
 impl Clusters {
-    /// Stands for HSMs that are already running, and accept no directives.
+    /// Stands for HSMs that are already running. They accept no directives, except for faults in a rehearsal.
     pub(crate) fn existing(dials: Vec<Dial>) -> Self {
         let lifetime = if start::are_of_exec(&dials) { Lifetime::Exec } else { Lifetime::Lasting };
         Self {
             kind: ClusterKind { lifetime, accepts_directives: false },
+            injectors: rehearsal::injectors(&dials).unwrap_or_default().into(),
             dials,
             dev: None,
             clone: OnceCell::new(),
-            injectors: RefCell::default(),
             injected: RefCell::default(),
             chosen: RefCell::default(),
             private_numbering: Numbering::default(),
@@ -109,7 +110,7 @@ impl Clusters {
             template: RefCell::default(),
             violations: None,
             home: None,
-            protection: start::protection_from_env(),
+            protection: rehearsal::protection().unwrap_or_else(start::protection_from_env),
         }
     }
 

@@ -56,7 +56,8 @@ impl Clusters {
     /// directory of its test cluster.
     #[must_use]
     pub(crate) fn configured(config: &Path, dials: Vec<Dial>) -> Self {
-        let directory = test_directory_of(config);
+        // A rehearsal has injectors of its own.
+        let directory = test_directory_of(config).filter(|_| !files::rehearsal::is_active());
         let injectors = directory.as_deref().and_then(|directory| Injector::all_in(directory).ok());
         let mut clusters = Self::existing(dials);
         // Directives need an injector of faults for every server of the configuration.

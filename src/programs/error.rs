@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::{env, io};
 
+use crate::hsms::rehearsal::RehearsalError;
 use files::ReadError;
 use files::config::ConfigError;
 use wire::pem_file::PemError;
@@ -26,6 +27,8 @@ use crate::ui::sanitize::shown;
 pub(super) enum ProgramError {
     #[error("a command is missing; --help lists them")]
     NoCommand,
+    #[error(transparent)]
+    Rehearsal(#[from] RehearsalError),
     #[error("nothing to do")]
     NothingToDo,
     #[error("--output json reads commands from -c, -f or a pipe, not from a terminal")]

@@ -12,9 +12,10 @@ use super::error::ProgramError;
 use super::help;
 use crate::hsms::ClusterPlan;
 use crate::hsms::dev::TypeArguments;
+use crate::hsms::rehearsal::{Rehearsal, RehearsalError};
 use crate::runner::{Preparation, Runner, RunnerError, SessionArguments};
 use crate::tools::kmu::Build;
-use crate::ui::{self};
+use crate::ui::{self, Output};
 
 // No doc comments on these structs: clap would make them the description of the program.
 #[derive(Args)]
@@ -34,6 +35,35 @@ pub(super) struct DevArguments {
 
     #[command(flatten)]
     preparation: Preparation,
+}
+
+#[derive(Args)]
+#[group(skip)]
+pub(super) struct RehearsalArguments {
+    /// Run on a throw-away copy of each HSM, and report what would change; takes a cluster's directory, or a backup
+    #[arg(long, visible_alias = "dry-run", conflicts_with = "dev")]
+    pub(super) rehearse: bool,
+}
+
+impl RehearsalArguments {
+    /// Starts the rehearsal, if one is asked for. A backup among `configs` is replaced by a configuration for it.
+    pub(super) fn start(&self, configs: &mut [PathBuf]) -> Result<Option<Rehearsal>, RehearsalError> {
+        match configs {
+            _ if !self.rehearse => Ok(None),
+            [] => Err(RehearsalError::NoCluster),
+            _ => Rehearsal::start(configs).map(Some),
+        }
+    }
+}
+
+/// Prints what the real run would change, if this is a rehearsal.
+pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output) {
+    match (rehearsal.map(Rehearsal::report), output) {
+        (None, _) => {}
+        // If the write fails, `ui::exit` reports that when the program ends.
+        (Some(report), Output::Json) => drop(ui::write_stdout(format!("{}\n", report.record()).as_bytes())),
+        (Some(report), Output::Text) => ui::report(&report.text("It would write these files:")),
+    }
 }
 
 /// The value of `--dev`: the number of HSMs, if one is given.

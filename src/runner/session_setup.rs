@@ -17,6 +17,7 @@ use crate::tools::Tool;
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use crate::tools::command_log::CommandLog;
 use crate::tools::grammar::CompletionData;
+use crate::tools::sdk3::SessionCore;
 use crate::ui::{self, CarryOver, Console, Verbosity};
 
 /// The settings that a program gives to each of its sessions. [`Program`](super::sessions::Program) explains them.
@@ -64,18 +65,7 @@ impl SessionSetup<'_> {
                 session.verbosity = self.verbosity;
                 session.is_activated_by_exec = is_activated_by_exec(runner);
                 session.carry_over = self.carry_over.clone();
-
-                // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its
-                // address and certificates.
-                let dials: Vec<_> =
-                    session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
-                self.completion.fetch_users_with(move || {
-                    let Ok(runtime) = Builder::new_current_thread().enable_all().build() else {
-                        return Vec::new();
-                    };
-                    ui::without_log(|| runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
-                });
-                session.complete_for(self.completion.clone());
+                self.complete_for(session);
 
                 // A command's JSON line includes the servers' replies.
                 if self.driver == Driver::JsonScript {
@@ -85,10 +75,23 @@ impl SessionSetup<'_> {
             ToolSession::Kmu(session) => {
                 self.open_log(&mut session.log, Tool::Kmu)?;
                 session.verbosity = self.verbosity;
+                self.complete_for(session);
             }
             ToolSession::Cli(session) => session.is_activated_by_exec = is_activated_by_exec(runner),
         }
         Ok(())
+    }
+
+    /// Lets Tab complete the users and keys of a session's servers.
+    fn complete_for(&self, session: &mut SessionCore<'_>) {
+        // Tab completion fetches the users over connections of its own, so it needs each server's `Dial`: its address
+        // and certificates.
+        let dials: Vec<_> = session.cluster.servers().iter().map(|server| (*server.dial()).clone()).collect();
+        self.completion.fetch_users_with(move || {
+            let Ok(runtime) = Builder::new_current_thread().enable_all().build() else { return Vec::new() };
+            ui::without_log(|| runtime.block_on(authenticated_users(&dials, COMPLETION_TIMEOUT)))
+        });
+        session.complete_for(self.completion.clone());
     }
 
     /// Opens a session's command log, unless the session has one. A script's session has one when a person takes over,

@@ -220,6 +220,12 @@ pub(super) fn parse<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, Cl
     })
 }
 
+/// Returns whether a file has a quorum token for the use or the management of a key.
+pub(crate) fn is_for_key(text: &str) -> bool {
+    let file: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+    file.get("service").and_then(serde_json::Value::as_str).is_some_and(|service| service.starts_with("key-"))
+}
+
 /// Returns whether a text is one of these files, even if editing has broken it.
 pub(super) fn is_cli_file(text: &str) -> bool {
     // Look for a field's name in quotes. A word processor may have replaced the straight quotes with curly ones.

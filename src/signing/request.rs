@@ -13,6 +13,7 @@ use super::private_key::{PrivateKey, PrivateKeyError};
 use super::sign::{SignError, SigningInput, SigningJob, is_same_destination, read_input};
 use super::{cli_file, public_key};
 use files::{OverwriteError, Text};
+use protocol::quorum::Token;
 use protocol::user::UserType;
 
 /// The ID of clap's group of the options that name the approver: `--approver`, and `--officer` of `#! sign`.
@@ -35,9 +36,9 @@ pub(crate) struct SignOptions {
     #[arg(long, value_name = "NAME", group = NAMED)]
     approver: Option<String>,
 
-    /// The approver's type: CO or CU
-    #[arg(long = "type", value_name = "TYPE", default_value = "CO", requires = NAMED, value_parser = approver_type)]
-    user_type: UserType,
+    /// The approver's type: CO or CU [default: CU for the token of a key, and otherwise CO]
+    #[arg(long = "type", value_name = "TYPE", requires = NAMED, value_parser = approver_type)]
+    user_type: Option<UserType>,
 
     /// Also write the public key to this file, in PEM
     #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
@@ -115,7 +116,7 @@ impl SignOptions {
         }
         // These files hold their own signatures, so by default the signed file replaces the unsigned one.
         let out = self.out.as_ref().or(self.approval.as_ref()).unwrap_or(&self.file);
-        let job = CliJob::parse(&self.file, text, out, self.approver())?;
+        let job = CliJob::parse(&self.file, text, out, self.approver(cli_file::is_for_key(text)))?;
         if !job.is_approval() && (self.approver.is_some() || self.approval.is_some()) {
             return Err(RequestError::NotForApproval(self.file.clone()));
         }
@@ -123,7 +124,9 @@ impl SignOptions {
     }
 
     fn legacy_job(&self, content: Vec<u8>) -> Result<Job, RequestError> {
-        let approval = self.approval.clone().zip(self.approver());
+        let is_for_key = Token::parse_file(&content)
+            .is_ok_and(|tokens| tokens.iter().any(|it| it.about.service.is_of_key()));
+        let approval = self.approval.clone().zip(self.approver(is_for_key));
         let job = SigningJob { file: self.file.clone(), out: self.out.clone(), approval };
         let input = job.parse(content)?;
         if self.approver.is_some() && self.approval.is_none() {
@@ -133,9 +136,11 @@ impl SignOptions {
     }
 
     /// Returns the approver, if one is known. The path of the signature file is left empty, for signing to fill in.
-    fn approver(&self) -> Option<Approver> {
+    fn approver(&self, is_for_key: bool) -> Option<Approver> {
         let name = self.approver.as_ref().or(self.key_owner.as_ref())?;
-        Some(Approver { user_type: self.user_type, name: name.clone(), file: String::new() })
+        // A key's own users approve its tokens.
+        let user_type = self.user_type.unwrap_or(if is_for_key { UserType::Cu } else { UserType::Co });
+        Some(Approver { user_type, name: name.clone(), file: String::new() })
     }
 }
 

@@ -230,6 +230,8 @@ fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) 
     (1..).zip(parsed_lines).find_map(|(number, parsed)| {
         let kind = if parsed.source == Source::Hidden {
             FindingKind::NeedsTestCluster("a hidden line")
+        } else if matches!(parsed.directive()?, Directive::Fault(_)) && files::rehearsal::is_active() {
+            return None;
         } else if let Directive::Fault(fault) = parsed.directive()?
             && !fault.what.removes_data()
         {

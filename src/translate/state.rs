@@ -14,6 +14,7 @@ use super::variable::{
 };
 use super::words::Words;
 use crate::tools::command_log::is_masked;
+use crate::tools::grammar::is_label;
 use protocol::Secret;
 use protocol::user::{UserId, UserType};
 
@@ -259,9 +260,14 @@ impl State {
         }
     }
 
-    /// Resolves the comma-separated IDs of the CUs that a key is shared with to their names.
-    pub(super) fn shared_user_names(&mut self, ids: &str) -> Vec<String> {
-        let users: Vec<User> = ids.split(',').filter_map(|id| self.user(id)).collect();
+    /// Returns the names of the CUs that a key is shared with, given their comma-separated IDs or names.
+    pub(super) fn shared_user_names(&mut self, list: &str) -> Vec<String> {
+        let user = |word: &str| {
+            let is_name = is_label(word) && expansions(word).next().is_none();
+            let name = word.strip_suffix("(CU)").unwrap_or(word);
+            if is_name { Some((UserType::Cu, name.to_owned())) } else { self.user(word) }
+        };
+        let users: Vec<User> = list.split(',').filter_map(user).collect();
         let is_owner = |user: &User| self.login.as_ref().is_some_and(|login| is_same_user(login, user));
         let is_repeated = |(at, user): (usize, &User)| users.iter().take(at).any(|other| other == user);
         if users.iter().any(|user| !matches!(user, (UserType::Cu, _)) || is_owner(user))
@@ -291,12 +297,35 @@ impl State {
         self.keys.iter().rposition(|key| key.handle == Some(handle))
     }
 
-    /// Appends `option` and a filter that selects the key with this handle.
+    /// Returns the key of a pair that a command means by a label, if the label is known to be that of a pair. Without a
+    /// class, `cloudhsm-cli` refuses a label that two keys have.
+    fn class_of_label(&self, line: &Line, option: &str, label: &str) -> Option<&'static str> {
+        let is_pair = self.keys.iter().any(|key| key.label == label && key.class == "private-key");
+        let is_rsa_wrap = option != "--payload-filter" && line.has("wrap rsa");
+        if line.has("crypto verify")
+            || line.has("--encoding pem")
+            || (is_rsa_wrap && option == "--wrapping-filter")
+        {
+            Some("public-key")
+        } else {
+            (line.has("crypto sign")
+                || line.has("reference-pem")
+                || is_rsa_wrap
+                || (is_pair && !line.has("key delete")))
+            .then_some("private-key")
+        }
+    }
+
+    /// Appends `option` and a filter that selects the key with this handle or label.
     ///
     /// An existing key is selected by its handle, as in `key-reference=0x7`. A key that the script creates gets a
     /// different handle in the new script, so it is selected by its label and class, as in
     /// `attr.label=kek attr.class=secret-key`.
     pub(super) fn with_key_filter(&mut self, line: Line, option: &str, handle: &str) -> Line {
+        if is_label(handle) && expansions(handle).next().is_none() {
+            let class = self.class_of_label(&line, option, handle).map(|class| format!("attr.class={class}"));
+            return line.and([option.to_owned(), format!("attr.label={handle}")]).and(class);
+        }
         if let Some(CreatedKey { label, class, is_deleted, .. }) =
             self.created_key_index(handle).and_then(|at| self.keys.get(at))
         {

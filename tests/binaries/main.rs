@@ -17,6 +17,7 @@ mod daemon;
 mod distribution;
 mod hints;
 mod key_tool;
+mod rehearsal;
 mod test_clusters;
 mod translate;
 mod user_files;

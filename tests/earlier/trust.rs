@@ -81,6 +81,9 @@ fn compare_hsm_shows_a_copy_without_its_mark_and_sync_key_marks_it() {
         |lines: &str| run(&mut console(&[utf8(&both)]), &format!("loginHSM CO admin officer123\n{lines}"));
     let differs = |played: Exited| played.stdout.lines().any(|line| line.starts_with("Key 7"));
     assert!(differs(play("compareHSM\n")));
+    // The copy may have encrypted data, which the mark would make unreadable.
+    assert!(play("server 0\nsyncKey 7 1\ny\n").with_code(1).stderr.contains("turns off decrypt"));
+    play("server 1\nloginHSM CU alice crypto123\nsetAttribute 7 261 0\ny\n").with_code(0);
     play("server 0\nsyncKey 7 1\ny\n").with_code(0);
     assert!(!differs(play("compareHSM\n")));
     assert!(decrypt().contains("does not decrypt data"));

@@ -294,6 +294,7 @@ fn an_audit_record_has_the_first_releases_words_and_hash() {
         previous: [7; 32],
         field: None,
         tally: None,
+        shares: None,
     };
     let text = "Time: 11/14/23 22:13:20.000000, usecs:1700000000000000\n\
         Sequence No : 0x12\n\
@@ -327,12 +328,42 @@ fn the_record_of_a_share_does_not_name_the_key_and_has_the_first_releases_hash()
         previous: [7; 32],
         field: None,
         tally: None,
+        shares: None,
     };
     assert!(record.to_string().ends_with("Log type : UNKNOWN_LOG_TYPE (5)\n"), "{record}");
     assert_eq!(
         HEXLOWER.encode(&record.link()),
         "c96c424204ef5abf92b9e0a7f3d06a7e79f2d9ccc33b4b1809dd3dc00deda257"
     );
+}
+
+/// The hash covers the users and the direction, although the text of one HSM's log shows neither.
+#[test]
+fn a_record_of_a_share_keeps_its_bytes_and_its_hash() {
+    let record = AuditRecord {
+        sequence: 19,
+        time: 1_700_000_000_000_000,
+        reboots: 2,
+        opcode: Opcode(0x12),
+        session: SessionId(3),
+        refusal: None,
+        user: None,
+        key: Some(KeyHandle(6)),
+        previous: [7; 32],
+        field: None,
+        tally: None,
+        shares: Some(hsm::audit::Shares { is_granted: true, users: vec!["bob".to_owned()] }),
+    };
+    let event = Event::from(record.clone());
+    assert_eq!(
+        HEXLOWER.encode(&record.link()),
+        "f156c2c53f557b94994214be2ecf3bfe05d6bd301f1d530ceaa7ec44b2091412"
+    );
+    assert_eq!(
+        hex(&event),
+        "35138080f9c0c1c4820302120300000106070707070707070707070707070707070707070707070707070707070707070700010103626f62"
+    );
+    assert_eq!(event.record(), Some(record));
 }
 
 /// A log may start with records like those above, and continue with these.
@@ -350,6 +381,7 @@ fn a_record_of_a_pair_keeps_its_bytes_its_words_and_its_hash() {
         previous: [7; 32],
         field: Some(KeyField::PublicOf(KeyHandle(7))),
         tally: None,
+        shares: None,
     };
     let words = "Log type : MGMT_KEY_DETAILS_LOG (1)\nPriv/Secret Key Handle : 7\nPublic Key Handle : 6\n";
     assert!(record.to_string().ends_with(words), "{record}");

@@ -196,6 +196,7 @@ fn key_rows() -> Vec<Row> {
         (Request::ExtractKeys(ExtractKeys { handles: vec![handle] }), &[CO, CU, AU]),
         (Request::InsertKeys(InsertKeys { copies: Vec::new() }), &[CO, CU, AU]),
         (Request::PrintUsers(PrintUsers), &[CO, CU, AU]),
+        (Request::FindLabelled(protocol::key_summary::FindLabelled { label: "x".to_owned() }), &[CO, CU, AU]),
         (Request::SummarizeKeys(SummarizeKeys { after: None }), &[CO, CU, AU]),
         (Request::PrintKeys(PrintKeys { after: None }), &[CO, CU, AU]),
     ]

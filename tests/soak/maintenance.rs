@@ -78,7 +78,7 @@ impl Maintenance {
             // There is none the first time.
             let _ = std::fs::remove_file(path);
         }
-        if self.hsmd(server, &["backup", utf8(&hsm), "--out", file, "--key-file", key])
+        if self.hsmd(server, &["backup", utf8(&hsm), "--out", file, "--key-file", key, "--new-key"])
             && run(&mut hsmd(&["check-backup", file, "--key-file", key]), "").code != Some(0)
         {
             self.context.report.violation(format!("a backup of server {server} is not one"));

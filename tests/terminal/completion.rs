@@ -133,3 +133,35 @@ fn tab_lists_the_candidates_and_completes_no_secret() {
     session.wait_for_row("aws-cloudhsm>loginHSM CO admin ********* -2fa");
     assert!(!session.everything().contains("swordf"));
 }
+
+#[test]
+fn tab_completes_a_label_where_a_handle_goes() {
+    let cluster = Cluster::populated(1);
+    let mut session = without_hints(&cluster.console());
+    session.send("loginHSM CU alice password1\r");
+    session.wait_for("loginHSM success");
+    session.wait_for(PROMPT);
+    assert_completes(&mut session, "getKeyInfo fi", "aws-cloudhsm>getKeyInfo first");
+}
+
+#[test]
+fn tab_completes_labels_and_users_in_the_key_tool() {
+    let cluster = Cluster::populated(1);
+    let arguments = [env!("CARGO_BIN_EXE_key_mgmt_util").to_owned(), cluster.config().display().to_string()];
+    let mut session = Session::start_with(&arguments, &[("TERM", "xterm"), ("NO_COLOR", "1")]);
+    session.wait_for("Command:  ");
+    session.send("loginHSM -u CU -s alice -p password1\r");
+    session.wait_for("Cluster");
+    session.wait_for("Command:  ");
+    for (typed, completed) in
+        [("deleteKey -k fi", "deleteKey -k first"), ("genSymKey -u b", "genSymKey -u bob")]
+    {
+        try_until(&mut session, |session| {
+            session.send(typed);
+            session.wait_for_row(&format!("Command:  {typed}"));
+            session.send("\t");
+            session.has_row_within(CACHE_TIME, &format!("Command:  {completed}"))
+        });
+        session.send("\x15");
+    }
+}

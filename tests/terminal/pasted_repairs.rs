@@ -95,7 +95,10 @@ impl Person {
     /// Compares, and follows the hints that keep the source. Returns whether the HSMs were equal already.
     fn repair(&mut self, family: &Family, comparison: &str) -> bool {
         let text = self.paste(&[comparison]);
-        for Hint { prose, commands } in hints(&text) {
+        let mut hints = hints(&text);
+        // A condensed plan stands above the hints, but fails while it leaves newer credentials.
+        hints.sort_by_key(|hint| !hint.prose.contains("put back the older credentials"));
+        for Hint { prose, commands } in hints {
             match commands.as_slice() {
                 _ if prose.contains("missed a creation") => {}
                 [] if prose.contains("deleteKey") => family.delete_keys(&prose),

@@ -1,6 +1,8 @@
 //! With line editing, the login and the servers that are down stand beside the prompt until the line ends.
 
+use testutils::cluster::Cluster;
 use testutils::process::PROMPT;
+use testutils::terminal::Session;
 
 use crate::LEFT;
 use crate::tools::{CLI, CONSOLE, KEYS, TOOLS};
@@ -117,4 +119,17 @@ fn outside_a_shell_the_state_needs_an_editing_key_or_a_marked_paste() {
             assert!(before.contains("[admin(CO)]") || before.contains("[alice("), "{keys:?}: {before:?}");
         }
     }
+}
+
+#[test]
+fn a_rehearsal_is_named_beside_the_unchanged_prompt() {
+    let cluster = Cluster::populated(1);
+    let arguments = [cluster.console(), vec!["--rehearse".to_owned()]].concat();
+    let mut session = Session::start(&arguments, "xterm");
+    session.wait_until(|output| output.ends_with(&format!("\r\n[REHEARSAL]\r\n{PROMPT}")));
+    session.send("\x1b[D");
+    session.wait_for_state(PROMPT, "REHEARSAL");
+    session.send("loginHSM CO admin password1\r");
+    session.wait_for_state(PROMPT, "REHEARSAL admin(CO)");
+    session.wait_until(|output| output.ends_with(&format!("\r\n{PROMPT}")));
 }

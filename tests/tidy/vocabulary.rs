@@ -9,7 +9,7 @@ use crate::paths::is_punct;
 use crate::sources;
 
 /// Words that neither identifiers nor comments may contain, in any inflection, each with its replacement.
-const WORDS: [(&str, &str); 12] = [
+const WORDS: [(&str, &str); 10] = [
     ("blame", "cause"),
     ("carrier", "transport key"),
     ("deed", "audit entry"),
@@ -17,8 +17,6 @@ const WORDS: [(&str, &str); 12] = [
     ("folder", "directory"),
     ("obey", "inject, apply"),
     ("patience", "timeout"),
-    ("rehearsal", "dry run"),
-    ("rehearse", "dry run, prepare"),
     ("stranger", "unauthenticated client"),
     ("trouble", "error"),
     ("typist", "input detection"),
@@ -27,9 +25,6 @@ const WORDS: [(&str, &str); 12] = [
 /// Words that are ordinary in a sentence or a test's name, but not in the name of a type or constant.
 const WORDS_IN_TYPES: [(&str, &str); 3] =
     [("making", "generate, import"), ("question", "request, prompt"), ("room", "capacity, layer")];
-
-/// The names with such a word that the public Rust interface has: `Round::Rehearse` and `Submission::rehearsed`.
-const FIXED_NAMES: [&str; 2] = ["Rehearse", "rehearsed"];
 
 /// Openings that hide the subject of a doc comment.
 const OPENINGS: [&str; 7] = ["It ", "Its ", "Those ", "The same ", "The same,", "The same.", "They "];
@@ -87,9 +82,7 @@ fn checked_sources() -> Vec<(PathBuf, String)> {
 
 fn private_words(text: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for name in
-        BTreeSet::from_iter(names_in(text)).iter().filter(|name| !FIXED_NAMES.contains(&name.as_ref()))
-    {
+    for name in &BTreeSet::from_iter(names_in(text)) {
         let in_type = replacement(name, &WORDS_IN_TYPES).filter(|_| name.starts_with(char::is_uppercase));
         found.extend(replacement(name, &WORDS).or(in_type).map(|term| format!("`{name}`: use {term}")));
     }

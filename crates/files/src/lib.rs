@@ -19,6 +19,7 @@ mod password_line;
 mod pem;
 mod pipe;
 mod quoting;
+pub mod rehearsal;
 mod replace;
 mod scratch;
 mod space;
@@ -281,7 +282,8 @@ fn place_of_new_file(path: &Path) -> PathBuf {
 }
 
 /// Returns the directory that contains a path. For a bare file name, that is `.`.
-fn parent_directory(path: &Path) -> &Path {
+#[must_use]
+pub fn parent_directory(path: &Path) -> &Path {
     path.parent().filter(|directory| *directory != Path::new("")).unwrap_or(Path::new("."))
 }
 
@@ -386,8 +388,20 @@ pub fn check_write(path: &str) -> Result<(), AccessError> {
     }
 }
 
+/// Returns whether a regular file begins like a backup of `hsmd backup`.
+#[must_use]
+pub fn is_backup(path: &Path) -> bool {
+    let mut start = [0; BACKUP_MAGIC.len()];
+    let read = |mut file: File| file.read_exact(&mut start);
+    path.is_file() && File::open(path).and_then(read).is_ok() && start == *BACKUP_MAGIC
+}
+
+/// The bytes with which the backups of all releases begin.
+pub const BACKUP_MAGIC: &[u8; 7] = b"CHSMBAK";
+
 /// Prepares a [`write`](write()). Also returns the path to which the thread's [`Protection`] directs that write.
 fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf, StagedFile), AccessError> {
+    let named = path;
     let mut path = scratch::path_to_write(path);
     if standard_stream::leads_to_stdout(&path) {
         let rule = scratch::stdout_rule();
@@ -398,7 +412,11 @@ fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf
     check_not_store(&path)?;
     let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
-    Ok((path, StagedFile::at(target, content, readers, replace::NEW_MODE)?))
+    let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
+    if !staged.is_stream() {
+        rehearsal::note_written(named);
+    }
+    Ok((path, staged))
 }
 
 /// Checks that writing to a path destroys nothing of value. The file must be absent, be empty, or be of the kind that

@@ -34,6 +34,8 @@ pub struct Protection {
     fallback: Option<PathBuf>,
     /// Whether `Rule::Overlay` lets a write succeed although the file's directory does not exist.
     assumes_directories: bool,
+    /// Whether a command refuses to replace a key file, as it would without `Rule::Overlay`.
+    guards_keys: bool,
     /// What happens to a write that names standard output. `None` keeps the rule that the thread already has.
     stdout_rule: Option<StdoutRule>,
 }
@@ -61,13 +63,19 @@ pub fn with_scratch<T>(directory: &Path, work: impl FnOnce() -> T) -> T {
 
 impl Protection {
     const fn of(rule: Rule) -> Self {
-        Self { rule, fallback: None, assumes_directories: false, stdout_rule: None }
+        Self { rule, fallback: None, assumes_directories: false, guards_keys: false, stdout_rule: None }
     }
 
     /// Returns a policy like [`with_scratch`], under which commands still report errors such as a missing directory.
     #[must_use]
     pub fn overlay(directory: &Path) -> Self {
         Self::of(Rule::Overlay(directory.to_owned()))
+    }
+
+    /// Returns an [overlay](Self::overlay) under which every write succeeds or fails as it would on a lasting cluster.
+    #[must_use]
+    pub fn rehearsal(directory: &Path) -> Self {
+        Self { guards_keys: true, ..Self::overlay(directory) }
     }
 
     /// Returns a policy that copies a file to another name before replacing it, if the file is a private key in PEM or
@@ -127,7 +135,13 @@ impl Protection {
         let fallback = self.fallback.clone().or(current.fallback);
         let assumes_directories = self.assumes_directories || current.assumes_directories;
         let stdout_rule = self.stdout_rule.or(current.stdout_rule);
-        let outer_policy = PROTECTION.replace(Self { rule, fallback, assumes_directories, stdout_rule });
+        let outer_policy = PROTECTION.replace(Self {
+            rule,
+            fallback,
+            assumes_directories,
+            guards_keys: self.guards_keys || current.guards_keys,
+            stdout_rule,
+        });
         let result = work();
         PROTECTION.set(outer_policy);
         result
@@ -205,9 +219,11 @@ fn is_writable_file(path: &Path) -> bool {
 /// if there is no regular file that could be a key.
 #[must_use]
 pub fn content_at_risk(path: &Path) -> Option<Zeroizing<Vec<u8>>> {
+    let Protection { rule, guards_keys, .. } = Protection::current();
+    let file = stand_in_if_written(path);
     let is_at_risk =
-        matches!(Protection::current().rule, Rule::None) && !is_descriptor_path(path) && path.is_file();
-    is_at_risk.then(|| read_regular(path, limit::CONFIG).ok().map(Zeroizing::new))?
+        (guards_keys || matches!(rule, Rule::None)) && !is_descriptor_path(path) && file.is_file();
+    is_at_risk.then(|| read_regular(&file, limit::CONFIG).ok().map(Zeroizing::new))?
 }
 
 /// Returns whether the file at `path` must be copied before `new` replaces it, because it may hold a key. That is

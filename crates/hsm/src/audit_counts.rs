@@ -137,6 +137,7 @@ mod tests {
             session: SessionId(session),
             user: Some((UserType::Cu, name.to_owned())),
             key: None,
+            shares: None,
         }
     }
 

@@ -172,6 +172,8 @@ pub enum Event {
     CredentialsStamped { id: UserId, stamps: Stamps },
     /// A client changed a user, an M value or mutual TLS at this time.
     AccountsChanged(u64),
+    /// An audit record about a share or an unshare was written.
+    ShareRecorded(crate::audit::ShareRecord),
 }
 
 impl Event {
@@ -212,6 +214,7 @@ impl Event {
             | Self::Recorded(_)
             | Self::Tallied(_)
             | Self::KeyRecorded(_)
+            | Self::ShareRecorded(_)
             | Self::Unlocked(_)
             | Self::BareKeyCreated { .. }
             | Self::BareKeyFollowed { .. }

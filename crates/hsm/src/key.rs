@@ -214,7 +214,7 @@ impl Decide for DeleteKey {
 impl Decide for FindKeys {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let (user, _) = context.user()?;
-        let usable = context.hsm.keys.all().filter(|(_, key)| key.is_usable_by(user));
+        let usable = context.hsm.keys.candidates(self).filter(|(_, key)| key.is_usable_by(user));
         Ok(Accepted::read(
             usable.filter(|(_, key)| meets_criteria(self, key)).map(|(handle, _)| handle).collect(),
         ))
@@ -225,12 +225,9 @@ impl Decide for FindHeldKeys {
     fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeyHandle>> {
         let (user, _) = context.user()?;
         let keys = &context.hsm.keys;
-        let found = keys.all().filter(|(_, key)| key.is_usable_by(user) && meets_criteria(&self.find, key));
-        // Anyone may use a public key. Another user's public key is listed only if the caller holds a related key, such
-        // as its private key.
-        let held = found.filter(|(_, key)| {
-            key.is_held_by(user) || keys.related_to(key).any(|related| related.is_held_by(user))
-        });
+        let held = keys
+            .candidates(&self.find)
+            .filter(|(_, key)| meets_criteria(&self.find, key) && keys.is_held(key, user));
         Ok(Accepted::read(held.map(|(handle, _)| handle).collect()))
     }
 }

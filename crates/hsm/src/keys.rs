@@ -21,7 +21,7 @@ use super::related_keys::RelatedKeys;
 use super::{Key, Material, SessionId};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, SetBy, Value};
-use protocol::key::{KeyHandle, Sharing};
+use protocol::key::{FindKeys, KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
@@ -37,7 +37,7 @@ pub(super) struct Keys {
     /// The session keys and provisional keys, each with the session that created it. These keys are not stored.
     #[serde(skip)]
     session: OrdMap<KeyHandle, (SessionId, Arc<Key>)>,
-    /// An index that finds the keys with the same value or modulus, among the keys of all three kinds.
+    /// An index that finds the keys with the same value, modulus, label or ID, among the keys of all three kinds.
     #[serde(skip)]
     related: RelatedKeys,
 }
@@ -334,6 +334,31 @@ impl Keys {
 
     pub(super) fn handles_related_to(&self, key: &Key) -> impl Iterator<Item = KeyHandle> {
         self.related.of(key)
+    }
+
+    /// Returns whether a user owns or shares a key. Anyone may use a public key, but that of another user counts only
+    /// if this user holds a related key, such as its private key.
+    pub(super) fn is_held(&self, key: &Key, user: UserId) -> bool {
+        key.is_held_by(user) || (key.is_usable_by(user) && self.related_to(key).any(|it| it.is_held_by(user)))
+    }
+
+    /// Returns those of [`all`](Self::all) keys that may meet these criteria, in the same order.
+    pub(super) fn candidates(&self, find: &FindKeys) -> impl Iterator<Item = (KeyHandle, &Key)> {
+        self.with_text(
+            find.label.as_deref().filter(|it| !it.is_empty()).or(find.id.as_deref()).unwrap_or_default(),
+        )
+    }
+
+    /// Returns those of [`all`](Self::all) keys that may have a text as their label or ID, in the same order.
+    pub(super) fn with_text(&self, text: &str) -> Box<dyn Iterator<Item = (KeyHandle, &Key)> + '_> {
+        if text.is_empty() {
+            return Box::new(self.all());
+        }
+        let handles = Vec::from_iter(self.related.with_text(text));
+        let tokens = handles.iter().filter_map(|handle| Some((*handle, self.token.get(handle)?.as_ref())));
+        let session =
+            handles.iter().filter_map(|handle| Some((*handle, self.session.get(handle)?.1.as_ref())));
+        Box::new(Vec::from_iter(tokens.chain(session.filter(|(_, key)| !key.attributes.token))).into_iter())
     }
 
     /// Returns the token keys and the session keys, but no provisional keys.

@@ -16,6 +16,7 @@ mod attribute;
 pub mod audit;
 mod audit_counts;
 mod certificate;
+pub mod changes;
 mod chosen;
 mod cipher;
 mod compare;
@@ -226,7 +227,9 @@ impl Hsm {
     pub fn apply_all(&mut self, events: &[Event]) {
         // Applying an audit record hashes it to get the new head of the log. That is slow, and only the last record
         // determines the head. So for earlier records, this does everything that `apply` does except the hashing.
-        let is_record = |event: &Event| matches!(event, Event::Recorded(_) | Event::KeyRecorded(_));
+        let is_record = |event: &Event| {
+            matches!(event, Event::Recorded(_) | Event::KeyRecorded(_) | Event::ShareRecorded(_))
+        };
         let last_record = events.iter().rposition(is_record);
         for (index, event) in events.iter().enumerate() {
             if is_record(event) && Some(index) != last_record {
@@ -262,6 +265,7 @@ impl Hsm {
             Event::Performed(performed) => self.committed.remember(performed.clone()),
             Event::Recorded(record) => self.audit = record.head(),
             Event::KeyRecorded(record) => self.audit = record.to_record().head(),
+            Event::ShareRecorded(record) => self.audit = record.to_record().head(),
             Event::Unlocked(id) => self.forget_failures(*id),
             Event::Tallied(tallied) => self.audit = tallied.to_record().head(),
             Event::KeyCreated { handle, key, session } => {

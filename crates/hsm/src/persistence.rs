@@ -41,6 +41,7 @@ impl Event {
                 | Self::Performed(_)
                 | Self::Recorded(_)
                 | Self::KeyRecorded(_)
+                | Self::ShareRecorded(_)
                 | Self::Tallied(_)
         )
     }

@@ -1,6 +1,9 @@
 //! An index of related keys: keys with the same value, and the two keys of a pair.
 //!
 //! A restriction on one key often has to cover its related keys too. The index finds them without a scan of all keys.
+//! It also finds the keys with one label or ID, which is how applications look for their keys.
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use imbl::OrdSet;
 
@@ -22,6 +25,8 @@ enum Relation {
     Value([u8; 32]),
     /// A hash of the key type and modulus.
     Modulus([u8; 32]),
+    /// A hash of the label, or of the ID. An empty text is not indexed.
+    Text(u64),
 }
 
 impl RelatedKeys {
@@ -50,6 +55,11 @@ impl RelatedKeys {
         self.decided(key.material.fingerprint).chain(modulus)
     }
 
+    /// Returns the keys whose label or ID has the hash of this text.
+    pub(super) fn with_text(&self, text: &str) -> impl Iterator<Item = KeyHandle> {
+        Relation::text(text).into_iter().flat_map(|relation| self.related_by(relation))
+    }
+
     fn related_by(&self, relation: Relation) -> impl Iterator<Item = KeyHandle> {
         self.0
             .range((relation, KeyHandle(u32::MIN))..=(relation, KeyHandle(u32::MAX)))
@@ -62,7 +72,13 @@ impl Relation {
     fn all(key: &Key) -> impl Iterator<Item = Self> + use<> {
         let is_restricted = key.approved > 0 || key.attributes.trusted || key.attributes.wrap_with_trusted;
         let value = is_restricted.then_some(Self::Value(key.material.fingerprint));
-        value.into_iter().chain(Self::modulus(key))
+        [value, Self::modulus(key), Self::text(&key.attributes.label), Self::text(&key.attributes.id)]
+            .into_iter()
+            .flatten()
+    }
+
+    fn text(text: &str) -> Option<Self> {
+        (!text.is_empty()).then(|| Self::Text(BuildHasherDefault::<DefaultHasher>::new().hash_one(text)))
     }
 
     /// Returns the relation by modulus, or `None` if the key has no modulus.

@@ -12,7 +12,7 @@ use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
 use protocol::key::{FindHeldKeys, KeyHandle};
-use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
+use protocol::key_summary::{FindLabelled, KeySummaries, KeySummary, SummarizeKeys};
 use protocol::message::Terms;
 use protocol::search::{KeyRef, SearchKeys};
 
@@ -35,17 +35,22 @@ impl Decide for SummarizeKeys {
         let after = self.after.map_or(Bound::Unbounded, Bound::Excluded);
         let mut keys =
             context.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.is_usable_by(caller));
-        let summary = |(handle, key): (&KeyHandle, &Arc<Key>)| KeySummary {
-            handle: *handle,
-            identity: context.hsm.identity_of(*handle, key),
-            class: key.attributes.class,
-            key_type: key.attributes.key_type,
-            label: key.attributes.label.clone(),
-            owner: key.owner,
-            shared_with: key.shared_with.iter().copied().collect(),
-        };
+        let summary = |(handle, key): (&KeyHandle, &Arc<Key>)| context.hsm.summary(*handle, key);
         let page = keys.by_ref().take(PAGE).map(summary).collect();
         Ok(Accepted::read(KeySummaries { keys: page, is_last: keys.next().is_none() }))
+    }
+}
+
+impl Decide for FindLabelled {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<KeySummary>> {
+        let (caller, _) = context.user()?;
+        let keys = &context.hsm.keys;
+        let is_visible =
+            |key: &Key| if context.is_co_or_au() { key.attributes.token } else { keys.is_held(key, caller) };
+        let found = keys
+            .with_text(&self.label)
+            .filter(|(_, key)| key.attributes.label == self.label && is_visible(key));
+        Ok(Accepted::read(found.take(PAGE).map(|(handle, key)| context.hsm.summary(handle, key)).collect()))
     }
 }
 
@@ -68,6 +73,18 @@ impl Hsm {
     /// Fails if no key has the handle.
     pub fn key_ref(&self, handle: KeyHandle) -> Result<KeyRef, Refusal> {
         self.keys.get(handle).map(|key| self.reference(handle, key))
+    }
+
+    fn summary(&self, handle: KeyHandle, key: &Key) -> KeySummary {
+        KeySummary {
+            handle,
+            identity: self.identity_of(handle, key),
+            class: key.attributes.class,
+            key_type: key.attributes.key_type,
+            label: key.attributes.label.clone(),
+            owner: key.owner,
+            shared_with: key.shared_with.iter().copied().collect(),
+        }
     }
 
     pub(super) fn reference(&self, handle: KeyHandle, key: &Key) -> KeyRef {

@@ -37,7 +37,7 @@ impl Context<'_> {
         // they are imported separately.
         let is_taken =
             |key: &Key| key.attributes.id == template.id && classes.contains(&key.attributes.class);
-        if !template.id.is_empty() && self.hsm.keys.all().any(|(_, key)| is_taken(key)) {
+        if !template.id.is_empty() && self.hsm.keys.with_text(&template.id).any(|(_, key)| is_taken(key)) {
             return Err(Refusal::InvalidInput);
         }
         self.hsm.check_shareable_with(&template.shared_with, owner)?;

@@ -33,6 +33,7 @@ impl Hsm {
             session: NO_SESSION,
             user: Some((*user_type, user.name.as_str().to_owned())),
             key: None,
+            shares: None,
         };
         let record = self.audit.next(command, now, self.reboots);
         Ok(vec![Event::Unlocked(id), Event::Recorded(record)])

@@ -50,7 +50,14 @@ impl Hsm {
 
     /// Returns the next audit record, for a command that the owner of the HSM's host ran instead of a client.
     fn host_command_record(&self, opcode: Opcode, now: u64) -> Event {
-        let command = AuditedCommand { opcode, refusal: None, session: NO_SESSION, user: None, key: None };
+        let command = AuditedCommand {
+            opcode,
+            refusal: None,
+            session: NO_SESSION,
+            user: None,
+            key: None,
+            shares: None,
+        };
         Event::Recorded(self.audit.next(command, now, self.reboots))
     }
 }

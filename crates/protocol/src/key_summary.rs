@@ -15,6 +15,16 @@ pub struct SummarizeKeys {
 
 impl RequestMetadata for SummarizeKeys {}
 
+/// Finds the keys with one label: all token keys for a CO or the AU. A CU gets the token keys and session keys that it
+/// owns or shares, with the public keys of such pairs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FindLabelled {
+    /// The label, which must match exactly.
+    pub label: String,
+}
+
+impl RequestMetadata for FindLabelled {}
+
 /// A page of at most [`PAGE`](super::compare::PAGE) keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeySummaries {

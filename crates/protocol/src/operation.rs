@@ -39,7 +39,7 @@ use super::key::{
     ReadPublicKey, SetKeyQuorum, ShareKey, Sign, Signature, Verify,
 };
 use super::key_properties::{KeyProperties, ReadKeyProperties};
-use super::key_summary::{KeySummaries, SummarizeKeys};
+use super::key_summary::{FindLabelled, KeySummaries, KeySummary, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
     ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, ListLeftOut,
@@ -342,4 +342,5 @@ operations! {
     ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
     WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
     ListLeftOut       -> Vec<Right>,          User,          None,    -,      -;
+    FindLabelled      -> Vec<KeySummary>,     User,          None,    -,      -;
 }

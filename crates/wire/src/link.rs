@@ -331,15 +331,33 @@ fn certificate_subject(session: &ClientConnection) -> Option<String> {
 }
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {
-    let tcp = match address {
-        Address::Named(host, port) => TcpStream::connect(resolve(host, *port).await?.as_slice()).await?,
-        Address::Socket(socket) => TcpStream::connect(socket).await?,
+    let tcp = match (address, files::rehearsal::routes()) {
+        (Address::Named(host, port), None) => {
+            TcpStream::connect(resolve(host, *port).await?.as_slice()).await?
+        }
+        (Address::Named(host, port), Some(routes)) => {
+            TcpStream::connect(copy_at(host, *port, &routes).await?).await?
+        }
+        // Only the HSMs of a test cluster are dialed like this.
+        (Address::Socket(socket), _) => TcpStream::connect(socket).await?,
     };
     // A sandbox may forbid the options, and the connection works without them.
     if let Err(error) = keepalive::enable(&tcp) {
         debug!(%error, "no TCP keepalive");
     }
     Ok(tcp)
+}
+
+/// Returns the socket of the copy that stands for an HSM in a rehearsal.
+async fn copy_at(host: &str, port: u16, routes: &[files::rehearsal::Route]) -> io::Result<SocketAddr> {
+    let find = |resolved: &[SocketAddr]| routes.iter().find(|route| route.is_for((host, port), resolved));
+    let route = match find(&[]) {
+        None => find(&resolve(host, port).await?),
+        found => found,
+    };
+    route
+        .map(|route| route.socket)
+        .ok_or_else(|| io::Error::other("this server is not part of the rehearsal"))
 }
 
 /// Resolves a host name. The lookup blocks, so it runs on a new thread. If the process cannot start a thread, the

@@ -134,13 +134,14 @@ impl DevCluster {
         nodes: Option<u32>,
         cluster_type: Option<ClusterType>,
     ) -> Result<Self, DevError> {
+        let failed = |error| DevError::Sharing(directory.to_owned(), error);
+        files::rehearsal::refuse_original(directory).map_err(failed)?;
         match init_if_absent(directory, nodes, NET, cluster_type, Durability::Durable) {
             // Another program has just created the cluster.
             Err(_) if !is_absent_or_empty(directory) => {}
             created => created?,
         }
 
-        let failed = |error| DevError::Sharing(directory.to_owned(), error);
         let _guard = sharing::lock(directory).map_err(failed)?;
         let sockets = sharing::read_sockets(directory);
         if let Some(joined) = Self::join(directory, nodes, &sockets)? {

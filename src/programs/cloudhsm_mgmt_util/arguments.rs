@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal, Read, Sink};
 use std::path::{Path, PathBuf};
 use std::process;
 
+use crate::programs::options::RehearsalArguments;
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgGroup, Parser, Subcommand};
 use files::config::Config;
@@ -56,6 +57,9 @@ pub(super) struct Arguments {
     /// Also connect to members of the configured clusters that CONFIG does not list
     #[arg(long, requires = "config", hide_short_help = true)]
     pub(super) all_members: bool,
+
+    #[command(flatten)]
+    pub(super) rehearsal: RehearsalArguments,
 
     #[command(flatten)]
     pub(super) script: ScriptOptions,
@@ -113,7 +117,7 @@ pub(super) enum Subcommands {
 
 /// The headings of `--help`, each with the IDs of the options below it.
 const HEADINGS: &[(&str, &[&str])] = &[
-    ("Connection", &["all_members", "allow_unreachable", "timeout"]),
+    ("Connection", &["rehearse", "all_members", "allow_unreachable", "timeout"]),
     (
         "Scripts",
         &[

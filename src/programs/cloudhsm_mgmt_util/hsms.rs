@@ -12,10 +12,11 @@ use super::PROGRAM;
 use super::batch::Worker;
 use super::config::ConfigFiles;
 use crate::hsms::dev::{DEFAULT_NODES, TypeArguments};
+use crate::hsms::rehearsal::Rehearsal;
 use crate::hsms::{ClusterKind, ClusterPlan, Lifetime, StandingFaults};
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
-use crate::programs::options::{Size, with_env};
+use crate::programs::options::{RehearsalArguments, Size, end_rehearsal, with_env};
 use crate::runner::{CheckMode, Guard, Policy, Preparation, Printed, Runner, SessionArguments, Setup};
 use crate::tools::kmu::Build;
 use crate::transcript::text_file::TextFile;
@@ -30,6 +31,9 @@ pub(super) struct HsmArguments {
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
     #[arg(value_parser = config_argument::console_parser())]
     pub(super) config: Vec<PathBuf>,
+
+    #[command(flatten)]
+    rehearsal: RehearsalArguments,
 
     /// Run on a test cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
     /// line
@@ -57,6 +61,13 @@ pub(super) struct Hsms {
     guard: Guard,
     /// What all files so far have left in effect on a lasting cluster.
     standing_faults: Mutex<StandingFaults>,
+    rehearsal: Option<Rehearsal>,
+}
+
+impl Drop for Hsms {
+    fn drop(&mut self) {
+        end_rehearsal(self.rehearsal.as_ref(), ui::Output::Text);
+    }
 }
 
 enum Source {
@@ -73,8 +84,13 @@ const MAX_PLAYS: usize = 4;
 impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(super) fn load(&self, mode: CheckMode) -> Result<Hsms, ProgramError> {
-        let source = match ConfigFiles::load(&self.config, None)? {
-            Some(files) => Source::Configured(files),
+        let mut configs = self.config.clone();
+        let mut rehearsal = self.rehearsal.start(&mut configs)?;
+        let source = match ConfigFiles::load(&configs, None)? {
+            Some(files) => {
+                rehearsal.as_mut().map(|it| it.begin_with(&files.runner().clusters.dials)).transpose()?;
+                Source::Configured(files)
+            }
             None => {
                 let setup = self.setup.as_deref().map(Setup::read).transpose()?;
                 let nodes = self.dev.map(|Size(nodes)| nodes.unwrap_or(DEFAULT_NODES));
@@ -88,6 +104,7 @@ impl HsmArguments {
             mode,
             guard: Guard::default(),
             standing_faults: Mutex::default(),
+            rehearsal,
         })
     }
 

@@ -26,6 +26,7 @@ use config::ConfigFiles;
 
 use super::error::{ProgramError, exit};
 use super::generate::{Artifact, ManualSection, generate};
+use super::options::end_rehearsal;
 use crate::runner::handover::Handover;
 use crate::runner::sessions::{Program, skip_unused_passwords};
 use crate::runner::{ToolSession, code};
@@ -81,12 +82,15 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
 
     // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
-    let files = ConfigFiles::load_for_session(&arguments.config, discovery_limits)?;
+    let mut configs = arguments.config.clone();
+    let mut rehearsal = arguments.rehearsal.start(&mut configs)?;
+    let files = ConfigFiles::load_for_session(&configs, discovery_limits)?;
     let runner = match &files {
         Some(files) => files.runner(),
         // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.
         None => dev::start(arguments)?,
     };
+    rehearsal.as_mut().map(|rehearsal| rehearsal.begin_with(&runner.clusters.dials)).transpose()?;
 
     let program = Program {
         tool: Tool::Cmu,
@@ -102,14 +106,16 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         handover,
     };
 
-    Ok(program.run(runner, |session| {
+    let code = program.run(runner, |session| {
         if let (ToolSession::Cmu(session), Some(files)) = (session, &files) {
             files.warn(session);
             session.hint_at_limited_mode();
         }
         // There is no exit code yet: the session goes on to read its commands.
         None
-    }))
+    });
+    end_rehearsal(rehearsal.as_ref(), arguments.output);
+    Ok(code)
 }
 
 /// Consumes the passwords of a script that could not start.

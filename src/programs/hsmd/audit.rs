@@ -3,12 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use hsm::audit::{AuditHead, Senders};
+use hsm::audit::{AuditHead, AuditRecord, Senders};
 use hsmd::auditing::line;
 use hsmd::auditing::log::{self, Log};
 use hsmd::auditing::segment::Segment;
-use hsmd::provisioning::member_list::ListedMember;
+use hsmd::auditing::selection::{Selection, parse_time};
 use hsmd::storage::directory::is_cluster_directory;
+use protocol::key::KeyHandle;
 
 use super::error::HsmdError;
 use super::members::for_each_member;
@@ -39,29 +40,68 @@ pub(super) enum Command {
     },
 }
 
-pub(super) fn print_log(dir: &Path, json: bool) -> Result<(), HsmdError> {
-    if is_cluster_directory(dir) {
-        return for_each_member(dir, |member| print_member_log(member, json));
-    }
-
-    let write = if json { line::write } else { ToString::to_string };
-    let log = Log::open(dir)?;
-    log.read(|record| print_record(&write(record)))?;
-    Ok(())
+// No doc comment: clap would make it the description of the command.
+#[derive(clap::Args)]
+pub(super) struct PrintArguments {
+    /// Cluster directory, or the data directory of one HSM
+    #[arg(required = true)]
+    dir: Option<PathBuf>,
+    /// Print one JSON object per line
+    #[arg(long)]
+    json: bool,
+    /// Print only the commands that this user has sent, or that name this user
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
+    /// Print only the commands that name this key
+    #[arg(long, value_name = "HANDLE")]
+    key: Option<u32>,
+    /// Print only the records from this time on, such as 2027-01-05 (in UTC) or 2027-01-05T12:00:00+01:00
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    since: Option<u64>,
+    /// Print only the records before this time
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    until: Option<u64>,
 }
 
-/// Prints the log of one member of a cluster. Each record also names that member and, if it is known, the sender.
-fn print_member_log(member: &ListedMember, json: bool) -> Result<(), HsmdError> {
-    let hsm = member.name();
+pub(super) fn print_log(
+    PrintArguments { dir, json, user, key, since, until }: PrintArguments,
+) -> Result<(), HsmdError> {
+    let dir = dir.unwrap_or_default();
+    let selection = Selection { user, key: key.map(KeyHandle), since, until };
+    if !is_cluster_directory(&dir) {
+        let write = if json { line::write } else { ToString::to_string };
+        return print_selected(&dir, &selection, |record, _| write(record));
+    }
+
+    // In a cluster's log, each record also names its member and, if it is known, the sender.
+    for_each_member(&dir, |member| {
+        let hsm = member.name();
+        print_selected(&member.directory, &selection, |record, sender| {
+            if json {
+                return line::write_with_sender(record, &hsm, sender);
+            }
+            let sender = sender.map(|sender| format!("Sender : {}\n", sender.escape_default()));
+            format!("{record}{}HSM : {hsm}\n{}", record.sharing_lines(), sender.unwrap_or_default())
+        })
+    })
+}
+
+/// Verifies the whole log of one HSM, and prints the selected records. `format` also gets each record's sender.
+fn print_selected(
+    hsm: &Path,
+    selection: &Selection,
+    format: impl Fn(&AuditRecord, Option<&str>) -> String,
+) -> Result<(), HsmdError> {
     let mut senders = Senders::default();
-    Log::open(&member.directory)?.read(|record| {
-        let sender = senders.sender_of_next(record).map(|(user_type, name)| format!("{user_type} {name}"));
-        let text = match sender {
-            _ if json => line::write_with_sender(record, &hsm, sender.as_deref()),
-            Some(sender) => format!("{record}HSM : {hsm}\nSender : {}\n", sender.escape_default()),
-            None => format!("{record}HSM : {hsm}\n"),
-        };
-        print_record(&text)
+    Log::open(hsm)?.read(|record| {
+        let sender = senders.sender_of_next(record);
+        if !selection.includes(record, sender.as_ref().map(|(_, name)| name.as_str())) {
+            return Ok(());
+        }
+        print_record(&format(
+            record,
+            sender.map(|(user_type, name)| format!("{user_type} {name}")).as_deref(),
+        ))
     })?;
     Ok(())
 }

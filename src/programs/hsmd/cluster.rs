@@ -35,7 +35,8 @@ pub(super) enum Command {
     /// Create a cluster directory: the HSMs, a CA or CSR, and the client configuration files
     #[command(after_help = "\
 For a cluster that begins with the users and keys of a setup file, run these commands instead:
-  cloudhsm_mgmt_util --dev 3 --dev-dir DIR --setup FILE -c quit
+  cloudhsm_mgmt_util --dev 3 --dev-dir DIR --setup FILE --yes \\
+    -c 'loginHSM CO admin password1' -c 'changePswd CO admin -env NEW_PASSWORD'
   hsmd start DIR")]
     Init {
         #[command(flatten)]

@@ -31,6 +31,7 @@ use super::script::ScriptDefect;
 use super::taken_address::LIST_DAEMONS;
 use crate::hsms::ClustersError;
 use crate::hsms::dev::ClusterModeError;
+use crate::hsms::rehearsal::RehearsalError;
 use crate::runner::{FAULTS, RunnerError};
 use hsmd::provisioning::RESCUE_FIRST;
 
@@ -158,6 +159,8 @@ Until then, back up those members too, each by its own directory"
     #[error(transparent)]
     OnDemandBackup(#[from] OnDemandBackupError),
     #[error(transparent)]
+    Rehearsal(#[from] RehearsalError),
+    #[error(transparent)]
     Restore(#[from] RestoreError),
     #[error(transparent)]
     Roster(#[from] RosterError),
@@ -178,6 +181,14 @@ Until then, back up those members too, each by its own directory"
 }
 
 impl HsmdError {
+    pub(super) fn exit_code(&self) -> u8 {
+        match self {
+            Self::Rehearsal(_) => 2,
+            Self::Unhealthy(_) => 3,
+            _ => 1,
+        }
+    }
+
     /// Fails with all these errors, if there are any. An error that repeats the one before it is dropped, because a
     /// closed standard output, for example, fails for every member alike.
     pub(super) fn of_all(mut errors: Vec<Self>) -> Result<(), Self> {

@@ -3,7 +3,7 @@
 use std::env::consts::DLL_SUFFIX;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::symlink;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 use std::process::{self, Command};
 use std::sync::Arc;
 use std::{env, fs, io};
@@ -14,9 +14,14 @@ use super::error::HsmdError;
 use super::output::report;
 use crate::executable;
 use crate::hsms::dev::TypeArguments;
+use crate::hsms::rehearsal::{Rehearsal, RehearsalError};
 use crate::hsms::{ClusterPlan, Storage};
+use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
+use files::layout::CLUSTER_VARIABLE;
+use hsmd::faults::{self, FaultSpec, Injector};
+use hsmd::storage::directory::PKCS11_CONFIG;
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
@@ -61,6 +66,10 @@ pub(super) struct Exec {
     /// Leave the cluster unactivated and without a crypto user, for a program that activates it
     #[arg(long, conflicts_with_all = ["setup", "clone"])]
     no_setup: bool,
+    /// Use a throw-away copy of this cluster or backup, and report what would change; can be repeated
+    #[arg(long, value_name = "DIR", visible_alias = "dry-run", value_parser = config_argument::console_parser())]
+    #[arg(conflicts_with_all = ["nodes", "net", "hsm_type", "cluster_mode", "report", "setup", "clone", "no_setup"])]
+    rehearse: Vec<PathBuf>,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
     command: Vec<String>,
@@ -68,9 +77,12 @@ pub(super) struct Exec {
 
 /// Runs a program, and exits with its exit code.
 pub(super) fn exec(
-    Exec { nodes, net, kind, report: scope, preparation, no_setup, command }: Exec,
+    Exec { nodes, net, kind, report: scope, preparation, no_setup, rehearse, command }: Exec,
 ) -> Result<(), HsmdError> {
     let (program, arguments) = command.split_first().ok_or(HsmdError::NoProgram)?;
+    if !rehearse.is_empty() {
+        return exit_with(rehearse_program(rehearse, &preparation.faults, program, arguments));
+    }
     let setup = match preparation.read_setup()? {
         None if !no_setup => Some(Setup::of(DEFAULT_SETUP)),
         given => given,
@@ -100,12 +112,7 @@ pub(super) fn exec(
         Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
         None => child.env_remove("CLOUDHSM_PIN"),
     };
-    child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
-    child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
-    match openssl_directory(cluster_directory)? {
-        Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
-        None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
-    };
+    name_libraries(&mut child, cluster_directory)?;
 
     let exit_code = run_program(&mut supervisor, program, &mut child);
 
@@ -120,10 +127,54 @@ pub(super) fn exec(
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);
     }
-    match exit_code? {
+    exit_with(exit_code)
+}
+
+/// Runs a program on copies of the named clusters, and returns its exit code once the copies are removed.
+fn rehearse_program(
+    mut named: Vec<PathBuf>,
+    faults: &[FaultSpec],
+    program: &str,
+    arguments: &[String],
+) -> Result<i32, HsmdError> {
+    let mut supervisor = Supervisor::start()?;
+    let mut rehearsal = Rehearsal::start(&mut named)?;
+    rehearsal.begin_with(&[])?;
+    report("A program that runs under sudo, or with a cleared environment, escapes the rehearsal.");
+    let injectors = Injector::all_in(&rehearsal.first_cluster())?;
+    faults.iter().try_for_each(|fault| faults::inject(&injectors, fault, None).map(drop))?;
+
+    let mut child = Command::new(program);
+    let console_config = path::absolute(named.first().ok_or(RehearsalError::NoCluster)?)?;
+    child.args(arguments).envs([
+        (files::rehearsal::VARIABLE, rehearsal.directory().to_owned()),
+        (CLUSTER_VARIABLE, rehearsal.first_cluster()),
+        ("CLOUDHSM_CONFIG_FILENAME", console_config.with_file_name(PKCS11_CONFIG)),
+        ("CLOUDHSM_CONSOLE_CONFIG", console_config),
+    ]);
+    name_libraries(&mut child, rehearsal.directory())?;
+
+    let exit_code = run_program(&mut supervisor, program, &mut child);
+    report(&rehearsal.report().text("The tools have really written these files:"));
+    exit_code
+}
+
+fn exit_with(code: Result<i32, HsmdError>) -> Result<(), HsmdError> {
+    match code? {
         0 => Ok(()),
         code => process::exit(code),
     }
+}
+
+/// Sets the variables by which a child finds the libraries. `temporary` is a directory that ends with the child.
+fn name_libraries(child: &mut Command, temporary: &Path) -> io::Result<()> {
+    child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
+    child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
+    match openssl_directory(temporary)? {
+        Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
+        None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
+    };
+    Ok(())
 }
 
 /// Runs `command`, whose program has this name, and returns its exit code.

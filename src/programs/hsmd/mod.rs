@@ -82,7 +82,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  success; for `run` and `service`, stopped by SIGTERM or SIGINT; for `run`, also by `stop`
   1  failure
-  2  usage error
+  2  usage error, or `exec --rehearse` cannot copy the cluster
   3  for `status`, all HSMs run, but one is not healthy
 `exec` exits with the exit code of its program.";
 
@@ -175,12 +175,8 @@ enum Command {
     Audit {
         #[command(subcommand)]
         command: Option<audit::Command>,
-        /// Cluster directory, or the data directory of one HSM
-        #[arg(required = true)]
-        dir: Option<PathBuf>,
-        /// Print one JSON object per line
-        #[arg(long)]
-        json: bool,
+        #[command(flatten)]
+        print: audit::PrintArguments,
     },
     /// Unlock a user who is locked out, on each HSM, running or stopped; resets no password; the audit log records it
     Unlock {
@@ -230,7 +226,7 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
             if let Some(stream) = copy {
                 report(&error, format, stream);
             }
-            if matches!(error, HsmdError::Unhealthy(_)) { ExitCode::from(3) } else { ExitCode::FAILURE }
+            ExitCode::from(error.exit_code())
         }
     }
 }
@@ -263,7 +259,7 @@ fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::run(&fault),
         Command::Audit { command: Some(command), .. } => audit::run(command),
-        Command::Audit { command: None, dir, json } => audit::print_log(&dir.unwrap_or_default(), json),
+        Command::Audit { command: None, print } => audit::print_log(print),
         Command::Unlock { dir, user_type, name } => unlock(&dir, &user_type, name),
         Command::Zeroize { dir } => zeroize(&dir),
     }

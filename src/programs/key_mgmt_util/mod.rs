@@ -11,6 +11,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use super::error::ProgramError;
+use super::options::{RehearsalArguments, end_rehearsal};
 use clap::{CommandFactory, Parser};
 use client::cluster::{Dial, all_unlisted, members};
 use client::interrupt::Interrupt;
@@ -48,6 +50,9 @@ use crate::ui::{self, Lines, Output, ScriptDirectory, Verbosity};
 struct Arguments {
     #[command(flatten)]
     dev: DevArguments,
+
+    #[command(flatten)]
+    rehearsal: RehearsalArguments,
 
     #[command(flatten)]
     session: SessionArguments,
@@ -205,8 +210,7 @@ fn print_artifact(artifact: Artifact) -> io::Result<()> {
 
 fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     let (named, source) = read_words(arguments)?;
-    let config = named.map(config_argument::for_console);
-    let config = config.as_deref();
+    let mut config = named.map(config_argument::for_console);
     let mut session = arguments.session;
     if session.kmu_build.is_none() {
         session.kmu_build = build_from_env()?;
@@ -227,7 +231,12 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     }?;
     let is_at_terminal = matches!(source, Source::Stdin) && ui::is_at_terminal();
 
+    let mut rehearsal = arguments.rehearsal.start(config.as_mut_slice()).map_err(ProgramError::from)?;
+    let config = config.as_deref();
     let Target { runner, minimum_nodes, console_config } = open_target(arguments, config)?;
+    if let Some(rehearsal) = &mut rehearsal {
+        rehearsal.begin_with(&runner.clusters.dials).map_err(ProgramError::from)?;
+    }
     session.minimum_nodes.get_or_insert(minimum_nodes);
 
     let program = Program {
@@ -257,7 +266,9 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         }
         None
     };
-    Ok(program.run(runner, begin))
+    let code = program.run(runner, begin);
+    end_rehearsal(rehearsal.as_ref(), Output::Text);
+    Ok(code)
 }
 
 /// The source of the commands.

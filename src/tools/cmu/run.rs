@@ -13,8 +13,9 @@ use super::failure_summary::summarize_failure;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
 use crate::tools::Step;
-use crate::tools::grammar::{PROMPTED, Permission, UsageError};
+use crate::tools::grammar::{PROMPTED, ParsedArgs, Permission, UsageError};
 use crate::tools::outcome::ErrorKind;
+use crate::tools::sdk3::Typed;
 use protocol::Secret;
 use protocol::session::Login;
 
@@ -36,6 +37,11 @@ impl Session<'_> {
             Ok(action) => action,
             Err(usage) => return self.report_usage(command, arguments, &usage),
         };
+        match self.with_handles(command, arguments) {
+            Ok(None) => {}
+            Ok(Some(resolved)) => return self.run(command, &resolved),
+            Err(reason) => return self.report_stop(command.name, &Stop::failed(reason)),
+        }
 
         self.running = Some(RunningCommand {
             name: command.name,
@@ -51,6 +57,19 @@ impl Session<'_> {
         };
         self.running = None;
         outcome
+    }
+
+    /// Returns the arguments with a handle in place of each label, or `None` if they have no label.
+    fn with_handles(&mut self, command: &Command, arguments: &str) -> Result<Option<String>, String> {
+        let parsed =
+            ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
+        let typed = Typed { command: command.name, arguments, parsed };
+        if !typed.has_names(false) {
+            return Ok(None);
+        }
+        let scope = self.scope();
+        self.reconnect(&scope);
+        typed.resolve(&mut self.core, &scope, false)
     }
 
     /// Fails if the running command may not make its change. Call this after the command's prompts, so that a script's

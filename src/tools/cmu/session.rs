@@ -16,15 +16,13 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::advice::refused_login::RefusedLogins;
-use super::arguments::key_source::KeySource;
 use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
 use super::compare::RecentUsers;
 use super::fan_out::replication::ReplicationNotes;
 use super::{Stop, Tally};
 use crate::tools::Restrictions;
-use crate::tools::grammar::CompletionData;
 use crate::tools::sdk3::{IssuedToken, SessionCore};
-use crate::ui::{CarryOver, Console, Input, InputKind, Reader, without_log};
+use crate::ui::{CarryOver, Console, Input, Reader};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
 };
@@ -83,8 +81,6 @@ pub struct Session<'a> {
     pub pinned: Option<usize>,
     /// The result of the current command on each server.
     pub tally: Tally,
-    /// The servers, users and keys that Tab can complete.
-    pub known: CompletionData,
     /// The source of the answer to the confirmation prompt.
     pub caution: Caution,
     /// The source of the answer to the prompt after a rejection.
@@ -119,8 +115,6 @@ pub struct Session<'a> {
     /// Each user who has needed a second factor, with the text ` -2fa PATH`. Advice appends that text when it suggests
     /// a `loginHSM` line for the user.
     pub(super) second_factors: Vec<(LoggedInUser, String)>,
-    /// Lists keys for Tab.
-    key_source: KeySource,
 }
 
 impl<'a> Deref for Session<'a> {
@@ -148,11 +142,9 @@ impl<'a> Session<'a> {
         cluster.set_interrupt_grace(INTERRUPT_GRACE);
         let name = |number, dial: &Dial| format!("server {number}({})", dial.name);
         Self {
-            key_source: KeySource::new(Rc::clone(&runtime)),
             core: SessionCore::new(console, cluster, interrupt, runtime, name),
             pinned: None,
             tally: Tally::default(),
-            known: CompletionData::default(),
             caution: Caution::Asked,
             on_refusal: OnRefusal::Ask,
             asks_despite_ignore: false,
@@ -254,24 +246,11 @@ impl<'a> Session<'a> {
         Ok(responses)
     }
 
-    /// Makes this session supply `known`, the data that Tab completes from, with its servers and keys.
-    pub fn complete_for(&mut self, known: CompletionData) {
-        known.servers(self.cluster.servers().len());
-        let source = self.key_source.clone();
-        known.list_keys_with(move || without_log(|| source.labels()));
-        self.known = known;
-    }
-
     /// Prints the prompt and reads a command line. `state` is what a terminal shows beside the prompt.
     pub(super) fn read_line_beside(&mut self, state: &str) -> Input<String> {
-        self.known.start_line(self.pinned);
         let scope = self.scope();
         let prompt = self.prompt();
-        let SessionCore { cluster, console, .. } = &mut self.core;
-        // Tab may list keys while the line is typed, and needs the cluster's connections for that.
-        self.key_source.lend(cluster, scope, || {
-            console.ask(&prompt, InputKind::Command { state, editing_prompt: &prompt })
-        })
+        self.core.read_command(&prompt, state, scope, self.pinned)
     }
 
     /// Reconnects to each server in `scope` that has lost its connection.
@@ -316,14 +295,6 @@ impl<'a> Session<'a> {
             return None;
         }
         self.without_fault_count(async |cluster| cluster.resume_login(number).await).ok()?
-    }
-
-    /// Tab completion asks the servers for their keys, and stops waiting if a server is slow. Such a request still
-    /// occupies the server's connection, so this function waits for it, and discards the response.
-    fn await_tab_requests(&mut self, scope: &[usize]) {
-        for request in self.key_source.take_overdue(scope) {
-            self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
-        }
     }
 
     /// Returns the successful responses of these servers. Nothing is recorded as the command's result.

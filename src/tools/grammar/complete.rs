@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::attribute_name::name_to_complete;
+use super::is_label;
 use super::walk::{Next, Walk, WordRole};
 use super::{Argument, CompletionData, Kind, Layout, Table};
 use crate::ui::{Candidate, Completion};
@@ -45,7 +46,11 @@ impl<A: ?Sized> Cursor<'_, A> {
         let arguments = match (next, self.table.layout) {
             (Next::Value(argument), _) => return self.values(argument.kind),
             (Next::Arguments(all), Layout::ByFlag) => all,
-            (Next::Arguments(all), Layout::InOrder) => all.into_iter().take(1).collect(),
+            // An optional flag may be left out, as in `getKeyInfo [-k] <key-handle>`.
+            (Next::Arguments(all), Layout::InOrder) => {
+                let flags = all.iter().take_while(|argument| argument.flag.is_some()).count();
+                all.into_iter().take(flags.saturating_add(1)).collect()
+            }
         };
         let mut words = Vec::new();
         for argument in arguments {
@@ -87,14 +92,13 @@ impl<A: ?Sized> Cursor<'_, A> {
         users
     }
 
-    /// Offers user IDs, with the users' names as descriptions. If the typed user does not begin with a digit, the
-    /// management console offers the names instead. `list` is the finished part of a comma-separated list, such as
+    /// Offers user IDs, with the users' names as descriptions. If the typed user does not begin with a digit,
+    /// offers the names instead. `list` is the finished part of a comma-separated list, such as
     /// `3,4,`, and may be empty.
     fn user_references(&self, list: &str, user_type: Option<UserType>) -> Vec<Candidate> {
         let users = self.users(user_type);
         let typed = self.word.strip_prefix(list).unwrap_or_default();
-        // Only the management console, whose arguments are positional, accepts names.
-        if self.table.layout == Layout::InOrder && typed.starts_with(|at: char| !at.is_ascii_digit()) {
+        if typed.starts_with(|at: char| !at.is_ascii_digit()) {
             return names(&users).into_iter().map(Candidate::from).collect();
         }
         // One ID may belong to different users on different servers.
@@ -111,7 +115,18 @@ impl<A: ?Sized> Cursor<'_, A> {
 
     fn keys(&self) -> Completion {
         let keys = self.known.keys().into_iter();
-        keys.map(|(handle, label)| Candidate { word: handle.to_string(), description: label }).collect()
+        if !is_label(self.word) {
+            return keys
+                .map(|(handle, label)| Candidate { word: handle.to_string(), description: label })
+                .collect();
+        }
+        // The two keys of a pair have one label, which is offered once.
+        let labels = keys.filter(|(_, label)| is_label(label) && !label.contains(char::is_whitespace));
+        let labels = BTreeMap::from_iter(labels.map(|(handle, label)| (label, handle)));
+        labels
+            .into_iter()
+            .map(|(word, handle)| Candidate { word, description: format!("key {handle}") })
+            .collect()
     }
 
     /// Returns the type of the user whose name comes next, or `None` for any type. An earlier argument gives the type,

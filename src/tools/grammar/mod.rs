@@ -24,6 +24,7 @@ pub(crate) use argument::{Need, PROMPT};
 pub(crate) use attribute_name::attribute_number;
 pub use completion_data::CompletionData;
 pub(crate) use lookup::{LookupError, nearest};
+pub(crate) use parsed_args::is_label;
 pub(crate) use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
@@ -169,7 +170,13 @@ impl<A: ?Sized> Table<A> {
         let Some(command) = self.get(word) else { return false };
         // A table with exact names finds a command only by its full name, by an alias, or by `?` for help.
         let is_unabbreviated = command.name == word || (self.names != Names::Prefix && word != "?");
-        is_unabbreviated && (arguments.trim_start() == HELP || self.accepts(line))
+        // Output such as `getKeyInfo failed` would pass for a command with a label.
+        let has_label = ParsedArgs::read(self.layout, command.arguments, arguments).is_ok_and(|args| {
+            args.values().any(|(argument, word)| argument.kind == Kind::Handle && is_label(word))
+        });
+        let may_be_output =
+            has_label && self.layout == Layout::InOrder && arguments.split_whitespace().count() == 1;
+        is_unabbreviated && (arguments.trim_start() == HELP || (self.accepts(line) && !may_be_output))
     }
 
     /// Returns the user IDs in a command's arguments.

@@ -62,6 +62,13 @@ pub enum UsageError {
     Asked,
 }
 
+/// Returns whether a word is a label or a name. It is none if it consists of numbers, as `7` and `6-9,12` do, or if it
+/// looks like an option or a placeholder, as `-w`, `<key>` and `$KEY` do.
+pub(crate) fn is_label(word: &str) -> bool {
+    !word.starts_with(['-', '<', '$'])
+        && word.contains(|symbol: char| !symbol.is_ascii_digit() && !",-+".contains(symbol))
+}
+
 fn stray_word_message(flag: Option<&str>) -> String {
     match flag {
         Some(flag) => format!("{flag} is followed by an extra word"),
@@ -175,15 +182,21 @@ impl<'a> ParsedArgs<'a> {
         self.number_in(argument, self.word(argument)?)
     }
 
-    /// Parses a value as a key handle.
+    /// Parses a value as a key handle. A label gives the handle 0, which no key has; see `sdk3::names`.
     pub(crate) fn handle(&self, argument: &Argument) -> Result<KeyHandle, UsageError> {
-        self.number(argument).map(KeyHandle)
+        if is_label(self.word(argument)?) { Ok(KeyHandle(0)) } else { self.number(argument).map(KeyHandle) }
     }
 
-    /// Parses a value as a comma-separated list of user IDs.
+    /// Parses a value as a comma-separated list of user IDs. A name gives the ID 0, which no user has.
     pub(crate) fn users(&self, argument: &Argument) -> Result<Vec<UserId>, UsageError> {
         let words = self.word(argument)?.split(',');
-        words.map(|word| self.number_in(argument, word).map(UserId)).collect()
+        words
+            .map(
+                |word| {
+                    if is_label(word) { Ok(UserId(0)) } else { self.number_in(argument, word).map(UserId) }
+                },
+            )
+            .collect()
     }
 
     /// Parses a value that must be 0 or 1.

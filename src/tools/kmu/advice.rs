@@ -4,8 +4,10 @@ use super::{COMMANDS, Command, Session};
 use crate::tools::advice::{after_login, did_you_mean, store_failure_hint};
 use crate::tools::grammar::{Kind, ParsedArgs};
 use crate::tools::sdk3::ApprovalStatus;
+use crate::ui::sanitize::shown;
 use client::cluster::Server;
 use protocol::Refusal;
+use protocol::key::FindKeys;
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{ListTokens, Service};
 use protocol::user::{ListUsers, UserType};
@@ -92,8 +94,31 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
         Refusal::TrustedKeyDecrypts => Some(KEY_PROTECTS_KEYS.to_owned()),
         Refusal::HandleAmbiguous => Some(AMBIGUOUS_HANDLE.to_owned()),
         Refusal::KeyUnfit => unfit_key_advice(command, &keys).map(str::to_owned),
+        Refusal::InvalidInput if command.name != "findKey" => {
+            let given =
+                args.values().find(|(argument, _)| argument.flag == Some("-id")).map(|(_, id)| id.to_owned());
+            let id = given.or(session.id_from_file.take()).filter(|id| !id.is_empty())?;
+            Some(taken_id_advice(session, id, &nodes))
+        }
         Refusal::StoreFailure => Some(store_failure_hint()),
         _ => None,
+    }
+}
+
+/// Returns advice for a new key with an ID. The HSM does not say that the ID is its reason for the refusal, and the key
+/// that has the ID may be another user's.
+fn taken_id_advice(session: &mut Session<'_>, id: String, nodes: &[usize]) -> String {
+    let quoted = format!("{:?}", shown(&id));
+    let find = FindKeys { id: Some(id), ..FindKeys::default() };
+    let found =
+        session.watched(async |cluster| cluster.uncounted(async |it| it.read(nodes, find).await).await);
+    match found.into_iter().flatten().flatten().flatten().next() {
+        Some(key) => {
+            format!("Key {key} has the ID {quoted} already. Give the new key another one: -id <key ID>")
+        }
+        None => {
+            format!("Another user's key may have the ID {quoted}. Give the new key another one: -id <key ID>")
+        }
     }
 }
 

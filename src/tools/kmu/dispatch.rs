@@ -6,7 +6,7 @@ use crate::tools::advice::misplaced::{self, Prompt};
 use crate::tools::grammar::split;
 use crate::tools::outcome::CommandResult;
 use crate::tools::{self, Restrictions, state};
-use crate::ui::{Console, Input, InputKind};
+use crate::ui::{Console, Input};
 
 impl tools::Session for Session<'_> {
     fn console(&mut self) -> &mut dyn Console {
@@ -20,7 +20,9 @@ impl tools::Session for Session<'_> {
         self.print_unless_quiet("\n");
         let nodes = self.node_numbers();
         let state = state::of_servers(self, &nodes, "node");
-        self.console.ask(PROMPT, InputKind::Command { state: &state, editing_prompt: PROMPT })
+        let line = self.read_command(PROMPT, &state, nodes.clone(), None);
+        self.await_tab_requests(&nodes);
+        line
     }
 
     fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {

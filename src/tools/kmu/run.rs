@@ -1,11 +1,14 @@
 //! Runs one command line of `key_mgmt_util` (KMU), reports any failure, and logs the command.
 
+use zeroize::Zeroizing;
+
 use super::advice::advice;
 use super::commands::help::{list, page};
 use super::failure_summary::summarize_failure;
 use super::{Action, COMMANDS, Command, Session};
-use crate::tools::grammar::{UsageError, split};
+use crate::tools::grammar::{ParsedArgs, UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
+use crate::tools::sdk3::Typed;
 use crate::tools::{Bearing, Restrictions, Step};
 use crate::ui::{redact_complete_line, redact_every_word};
 
@@ -48,6 +51,7 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
     let _span = tracing::debug_span!("command", name = %command.name).entered();
     tracing::debug!("started");
     session.refused = None;
+    session.id_from_file = None;
     let action = COMMANDS.read(command, arguments);
     // A request for help arrives as a usage error, but is no failure.
     if matches!(action, Err(UsageError::Asked)) {
@@ -89,6 +93,15 @@ fn run_action(
     if command.permission.is_some() {
         session.reconnect();
     }
+    let (arguments, action) = match with_numbers(session, command, arguments) {
+        Ok(None) => (Zeroizing::new(arguments.to_owned()), action),
+        Ok(Some(resolved)) => resolved,
+        Err(reason) => {
+            session.print(&format!("\n\tError: {reason}\n"));
+            session.fail(ErrorKind::Execution, &format!("{} failed: {reason}", command.name));
+            return Outcome::Failed;
+        }
+    };
     let stop = match action.run(session) {
         Ok(text) => {
             session.console.list(&text);
@@ -103,10 +116,28 @@ fn run_action(
     if outcome == Outcome::Failed {
         session.fail(ErrorKind::Execution, &summary);
     }
-    if let Some(advice) = advice(session, command, arguments) {
+    if let Some(advice) = advice(session, command, &arguments) {
         session.console.hint(&advice);
     }
     outcome
+}
+
+/// A command's arguments, which may have a password, and its action.
+type Resolved = (Zeroizing<String>, Box<dyn Action>);
+
+/// Returns the command with numbers in place of the labels of keys and the names of users, or `None` if it has neither.
+fn with_numbers(
+    session: &mut Session<'_>,
+    command: &Command,
+    arguments: &str,
+) -> Result<Option<Resolved>, String> {
+    let parsed =
+        ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
+    let nodes = session.node_numbers();
+    let typed = Typed { command: command.name, arguments, parsed };
+    let Some(resolved) = typed.resolve(&mut session.core, &nodes, true)? else { return Ok(None) };
+    let action = COMMANDS.read(command, &resolved).map_err(|usage| usage.to_string())?;
+    Ok(Some((resolved.into(), action)))
 }
 
 fn report_usage(session: &mut Session<'_>, command: &Command, arguments: &str, usage: &UsageError) {

@@ -35,6 +35,8 @@ pub struct Session<'a> {
     /// The current command's last HSM error, and the nodes that returned it. If the command fails, its summary and the
     /// advice are based on this error.
     pub(super) refused: Option<(Refusal, Vec<usize>)>,
+    /// The ID that the current command has taken from the header of a wrapped key.
+    pub(super) id_from_file: Option<String>,
     /// The quorum tokens that this session has obtained.
     pub(super) tokens: Vec<IssuedToken>,
 }
@@ -88,7 +90,7 @@ impl<'a> Session<'a> {
 
         let name = |number, dial: &Dial| format!("node id {number}({})", dial.name);
         let core = SessionCore::new(console, cluster, interrupt, runtime, name);
-        Self { core, minimum_nodes, logins, build, refused: None, tokens: Vec::new() }
+        Self { core, minimum_nodes, logins, build, refused: None, id_from_file: None, tokens: Vec::new() }
     }
 
     /// Writes text to the session's output.

@@ -5,6 +5,8 @@ mod approvals;
 mod attribute;
 mod certificate;
 mod hsm_info;
+mod key_source;
+mod names;
 mod output_file;
 mod session_core;
 
@@ -13,5 +15,6 @@ pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;
 pub(crate) use hsm_info::hsm_info;
+pub(crate) use names::Typed;
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use session_core::{SessionCore, secret_word};

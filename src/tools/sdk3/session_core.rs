@@ -9,10 +9,12 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
+use super::key_source::KeySource;
 use crate::tools::command_log::CommandLog;
+use crate::tools::grammar::CompletionData;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::ui::waiting::watched;
-use crate::ui::{Console, Message, Verbosity};
+use crate::ui::{Console, Input, InputKind, Message, Verbosity, without_log};
 use client::cluster::{Cluster, Dial, Owner, authenticated_users};
 use client::interrupt::Interrupt;
 use files::{AccessLog, Protection};
@@ -35,6 +37,9 @@ pub struct SessionCore<'a> {
     pub(crate) verbosity: Verbosity,
     /// Set at the prompt of `check --prompt`, whose cluster no other program can share.
     pub(crate) is_in_check: bool,
+    /// What Tab completes from.
+    pub(crate) known: CompletionData,
+    key_source: KeySource,
     runtime: Rc<Runtime>,
     /// Formats an HSM for progress messages, given its number and its connection settings.
     name: fn(usize, &Dial) -> String,
@@ -57,8 +62,42 @@ impl<'a> SessionCore<'a> {
             result: CommandResult::default(),
             verbosity: Verbosity::Normal,
             is_in_check: false,
+            known: CompletionData::default(),
+            key_source: KeySource::new(Rc::clone(&runtime)),
             runtime,
             name,
+        }
+    }
+
+    /// Makes this session supply `known`, the data that Tab completes from, with its servers and keys.
+    pub fn complete_for(&mut self, known: CompletionData) {
+        known.servers(self.cluster.servers().len());
+        let source = self.key_source.clone();
+        known.list_keys_with(move || without_log(|| source.labels()));
+        self.known = known;
+    }
+
+    /// Prints the prompt and reads a command line. `state` is what a terminal shows beside the prompt. Commands go to
+    /// the servers in `scope`, and `selected` is the server of server mode.
+    pub(crate) fn read_command(
+        &mut self,
+        prompt: &str,
+        state: &str,
+        scope: Vec<usize>,
+        selected: Option<usize>,
+    ) -> Input<String> {
+        self.known.start_line(selected);
+        // Tab may list keys while the line is typed, and needs the cluster's connections for that.
+        self.key_source.lend(&mut self.cluster, scope, || {
+            self.console.ask(prompt, InputKind::Command { state, editing_prompt: prompt })
+        })
+    }
+
+    /// Tab completion asks the servers for their keys, and stops waiting if a server is slow. Such a request still
+    /// occupies the server's connection, so this function waits for it, and discards the response.
+    pub(crate) fn await_tab_requests(&mut self, scope: &[usize]) {
+        for request in self.key_source.take_overdue(scope) {
+            self.watched(async |cluster| drop(cluster.finish(request.await.unwrap_or_default())));
         }
     }
 

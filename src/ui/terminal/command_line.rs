@@ -59,10 +59,16 @@ impl Terminal {
     fn write_prompt(&mut self, prompt: &str, state: &str) {
         self.notice_marked_paste();
         let columns = self.tty.screen().columns;
-        self.label.set(state, prompt.width(), columns);
-        let has_label = self.has_screen() && !self.keyboard.has_complete_line();
-        let label =
+        let rehearsal = files::rehearsal::is_active().then(|| format!("{REHEARSAL} {state}"));
+        self.label.set(rehearsal.as_deref().map_or(state, str::trim_end), prompt.width(), columns);
+        let is_awaited = !self.keyboard.has_complete_line();
+        let has_label = self.has_screen() && is_awaited;
+        let mut label =
             if has_label { self.label.draw_before_prompt(prompt.width(), columns) } else { String::new() };
+        // Nobody may take a rehearsal for the real run, so without a label, a line above the prompt names it.
+        if label.is_empty() && is_awaited && rehearsal.is_some() {
+            label = format!("[{REHEARSAL}]\n");
+        }
         self.tty.write(&format!("{label}{prompt}"));
     }
 
@@ -94,6 +100,8 @@ impl Terminal {
         Some(if self.tty.is_lost() { Input::Ended } else { input })
     }
 }
+
+const REHEARSAL: &str = "REHEARSAL";
 
 /// The Device Status Report (DSR) query.
 const STATUS_QUERY: &str = "\x1b[5n";

@@ -132,7 +132,7 @@ fn members_that_disagree_about_users_need_a_choice() {
     let daemon = cluster.run();
     run_as_co(&cluster, "server 1\ncreateUser CU alice crypto12\ny").with_code(0);
     let before = fs::read(cluster.path("hsm0/hsmd.json")).unwrap();
-    assert!(change(&cluster, "add-member").with_code(1).stderr.contains("have different users"));
+    assert!(change(&cluster, "add-member").with_code(1).stderr.contains("differ in "));
     let outsider = Cluster::activated(1);
     let foreign = change(&cluster, &format!("add-member --member {}", utf8(&outsider.path("hsm0"))));
     assert!(foreign.with_code(1).stderr.contains("belongs to another cluster"));

@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::Value;
+use testutils::environment::clean_command;
 use testutils::family::Family;
 use testutils::process::{console, run};
 
@@ -93,7 +94,10 @@ fn a_stamp_is_no_difference_by_itself() {
 fn a_newer_key_for_approvals_does_not_make_an_old_password_newer() {
     let family = family();
     let directory = family.clusters[0].path("");
-    let sign = ["sign", "--officer", "alice", "--public-key", "alice.pub", "alice.reg"];
+    run(clean_command("openssl").args(["genrsa", "-out", "alice.key", "2048"]).current_dir(&directory), "")
+        .with_code(0);
+    fs::write(directory.join("alice.reg"), [7; 32]).unwrap();
+    let sign = ["sign", "--key", "alice.key", "--public-key", "alice.pub", "alice.reg"];
     run(console(&sign).current_dir(&directory), "").with_code(0);
     let [token, signed, public] =
         ["reg", "reg.sig", "pub"].map(|end| format!("{}/alice.{end}", directory.display()));

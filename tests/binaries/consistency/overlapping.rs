@@ -167,7 +167,7 @@ fn copies_that_release_1_7_recorded_with_faults_pass() {
     let checked = run(&mut console(&["check", "tests/earlier/30ef4b70-copies.transcript"]), "").with_code(1);
     // The only difference is a message that the changelog names.
     let changes = checked.stdout.lines().skip(2).filter(|line| line.starts_with(['+', '-']));
-    assert_eq!(Vec::from_iter(changes), ["+The credentials on server 1 are newer than those on server 0"]);
+    assert_eq!(Vec::from_iter(changes), ["+The credentials on server 1 are newer than those on server 0"; 3]);
 }
 
 #[test]

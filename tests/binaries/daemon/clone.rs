@@ -11,7 +11,7 @@ use testutils::socket::listen;
 use crate::hints::followed_hints::{between, shell};
 
 /// Runs a line in the parent of the cluster's directory, whose name is `cluster`.
-pub(super) fn beside(cluster: &Cluster, line: &str) -> Exited {
+pub(crate) fn beside(cluster: &Cluster, line: &str) -> Exited {
     run(&mut shell(line, &cluster.path("..")), "")
 }
 
@@ -136,7 +136,7 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
 }
 
 /// Runs a command of `key_mgmt_util` as alice, on one HSM of a populated cluster without replication.
-pub(super) fn change_keys_on(cluster: &Cluster, node: usize, command: &str) {
+pub(crate) fn change_keys_on(cluster: &Cluster, node: usize, command: &str) {
     let config = cluster.console_with(&[&cluster.servers()[node]]).remove(1);
     let login = format!("loginHSM -u CU -s alice -p {PASSWORD}");
     // A deletion reports the members that it has missed.

@@ -52,8 +52,8 @@ fn the_help_of_cluster_init_leads_to_a_lasting_cluster_with_users_and_keys() {
     let manual = fs::read_to_string("docs/hsms/hsmd.md").unwrap();
     assert!(commands.lines().all(|command| manual.contains(command.trim())), "{commands}");
     let script = format!(
-        "PATH=$PATH:/usr/sbin; ip link set lo up\n{commands}
-         cloudhsm_mgmt_util DIR -c 'loginHSM CO admin password1' -c compareHSM; hsmd stop DIR"
+        "PATH=$PATH:/usr/sbin; ip link set lo up; export NEW_PASSWORD=officer456\n{commands}
+         cloudhsm_mgmt_util DIR -c 'loginHSM CO admin officer456' -c compareHSM; hsmd stop DIR"
     );
     fs::write(home.path("../script"), script).unwrap();
     fs::copy("examples/clone_setup.txt", home.path("../FILE")).unwrap();

@@ -2,10 +2,11 @@
 
 mod audit;
 mod audit_interrupted;
+mod audit_shares;
 mod backup;
 pub(crate) mod certificates;
 mod changed_files;
-mod clone;
+pub(crate) mod clone;
 mod data_directory;
 mod deleted;
 mod everyday_tasks;

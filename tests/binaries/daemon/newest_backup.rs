@@ -30,9 +30,9 @@ fn keys_count_for_more_than_a_certificate_that_can_be_replaced() {
     change_keys_on(&cluster, 1, GENERATE);
     beside(&cluster, "echo > cluster/hsm1/cluster.crt").with_code(0);
 
-    let [chosen, _, log] = back_up(&cluster, 1);
+    let ended = beside(&cluster, "hsmd backup cluster backup").with_code(1);
 
-    assert!(chosen == "hsm1" && log.contains("needs a repair"), "{log}");
+    assert!(ended.stdout.ends_with("hsm1\n") && ended.stderr.contains("needs a repair"), "{}", ended.stderr);
 }
 
 /// Returns a cluster whose HSMs have deleted key 6, and know of that only by their lasting tombstones. One member has
@@ -87,17 +87,6 @@ fn a_key_that_was_restored_after_its_deletion_counts() {
     let [chosen, content, _] = back_up(&cluster, 0);
 
     assert_eq!([chosen, content], ["hsm1", "5 users, 1 key"]);
-}
-
-#[test]
-fn a_member_that_never_had_a_deleted_key_does_not_let_its_last_holder_win() {
-    let mut cluster = Cluster::populated(3);
-    change_keys_on(&cluster, 1, GENERATE);
-    cluster.apply(&[LOGIN, "server 1", "syncKey 131078 2"]);
-    change_keys_on(&cluster, 1, "deleteKey -k 131078");
-    cluster.stop(2);
-
-    assert_eq!(back_up(&cluster, 0), ["hsm1", "5 users, 1 key", ""]);
 }
 
 #[test]

@@ -116,16 +116,20 @@ fn assert_unrestorable(cluster: &Cluster, reason: &str) {
 }
 
 #[test]
-fn the_master_key_of_another_hsm_is_reported_at_the_start_and_by_a_backup() {
+fn a_store_with_keys_under_two_master_keys_opens_and_is_reported() {
     const REASON: &str = "master.key does not decrypt";
     let (cluster, first, second) = start_two_hsms();
     singlecmd(&cluster, "genSymKey -t 31 -s 32 -l key").with_code(0);
     first.kill();
     second.kill();
-    fs::copy(cluster.path("hsm1/master.key"), cluster.path("hsm0/master.key")).unwrap();
+    let open =
+        |node| hsmd::storage::store::Store::open(&cluster.path(&format!("hsm{node}/hsm.redb"))).unwrap();
+    let key = hsm::Key::clone(open(1).1.token_keys().next().unwrap().1);
+    let created = hsm::Event::KeyCreated { handle: protocol::key::KeyHandle(7), key, session: None };
+    open(0).0.commit(&[&[created]]).unwrap();
     assert_unrestorable(&cluster, REASON);
 
-    let daemon = cluster.run();
+    let daemon = cluster.run_hsm(0);
     assert_eq!(daemon.log().matches(REASON).count(), 1, "{}", daemon.log());
     assert_unrestorable(&cluster, REASON);
 }

@@ -36,7 +36,7 @@ fn the_restored_hsms_have_the_backups_addresses_and_new_node_ids() {
 fn the_printed_steps_replace_a_cluster_behind_a_link_and_keep_its_files() {
     const BACKUP: &str = "link/backup --key-file 'link/its key'";
     let mut cluster = Cluster::populated(1);
-    beside(&cluster, &format!("ln -s cluster link; mkdir cluster.old1; hsmd backup link {BACKUP}"))
+    beside(&cluster, &format!("ln -s cluster link; mkdir cluster.old1; hsmd backup link {BACKUP} --new-key"))
         .with_code(0);
     cluster.apply(&["loginHSM CO admin password1", "changePswd CU alice changed123"]);
     let log = beside(&cluster, &format!("hsmd restore new {BACKUP}")).with_code(1).stderr;
@@ -139,7 +139,7 @@ fn beside_its_running_cluster_a_restoration_advises_a_command_that_collides_with
         let home = Cluster::new(1);
         let script = format!(
             "hsmd cluster init prod --nodes 2 {addresses} --port {port}; hsmd start prod
-             hsmd cluster clone prod dr --port {port}; hsmd backup prod 'my backup' --key-file 'its key'
+             hsmd cluster clone prod dr --port {port}; hsmd backup prod 'my backup' --key-file 'its key' --new-key
              hsmd restore 'the copy' 'my backup' --key-file 'its key' {options}",
             port = unused_ports(2)
         );

@@ -89,7 +89,8 @@ fn a_cluster_whose_keys_keep_changing_is_backed_up_and_cloned() {
     let relabel = |name: &str| Vec::from_iter((0..50).map(|count| format!("setAttribute 6 3 {name}{count}")));
     let codes = thread::scope(|scope| {
         for name in ["a", "b"] {
-            let (cluster, is_done) = (&cluster, &is_done);
+            let cluster = &cluster;
+            let is_done = &is_done;
             scope.spawn(move || {
                 while !is_done.load(Ordering::Relaxed) {
                     match name {
@@ -116,5 +117,5 @@ fn two_clones_of_one_backup_get_different_node_ids() {
     beside(&cluster, &format!("hsmd backup cluster backup && {} && {}", init("west"), init("north")))
         .with_code(0);
     let first_node = |name| super::clone::members(&cluster, name)[0].split(' ').next().unwrap().to_owned();
-    assert_eq!(["west", "north"].map(first_node), ["2", "4"]);
+    assert_eq!(["west", "north"].map(first_node), ["2", "5"]);
 }

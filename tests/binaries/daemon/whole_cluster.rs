@@ -54,7 +54,7 @@ fn a_broken_member_is_named_and_the_others_are_served() {
     for (damage, broken, state) in [
         ("rm -r cluster/hsm0", 0, "missing"),
         ("rm -r cluster/hsm2", 2, "missing"),
-        ("echo > cluster/hsm0/hsmd.json", 0, "stopped, and its settings are damaged"),
+        ("echo > cluster/hsm0/hsmd.json", 0, "stopped, but its settings are damaged"),
         (
             "hsmd cluster clone cluster dr; rm -r cluster/hsm0; mv dr/hsm0 cluster",
             0,

@@ -211,7 +211,7 @@ fn a_kept_cluster_starts_again_without_its_setup() {
 fn a_backups_key_that_is_elsewhere_is_named_by_its_option() {
     let cluster = Cluster::new(1);
     let in_cluster = |line: &str| run(&mut shell(line, &cluster.path("")), "");
-    in_cluster("hsmd backup hsm0 --out backup --key-file apart").with_code(0);
+    in_cluster("hsmd backup hsm0 --out backup --key-file apart --new-key").with_code(0);
     for line in ["hsmd check-backup backup", "hsmd cluster init --dir ../restored --from-backup backup"] {
         let advice = in_cluster(line).with_code(1).stderr;
         in_cluster(&format!("{line} {} apart", between(&advice, "name it with ", "\n"))).with_code(0);

@@ -3,6 +3,7 @@
 mod import_export;
 pub(crate) mod keys;
 mod kmu_options;
+mod labels;
 mod quorum_keys;
 mod rejected_keys;
 mod reported_causes;

@@ -22,7 +22,7 @@ pub(super) const KEY_TOOL: &str = "#! tool key_mgmt_util\nloginHSM -u CU -s alic
 
 /// Signs the file `token` as alice and bob, into the file `approval`.
 pub(super) const SIGN: &str = "\
-#! sign --officer alice --type CU --approval approval token
+#! sign --officer alice --approval approval token
 #! sign --officer bob --type CU --approval approval token";
 
 #[test]

@@ -32,7 +32,8 @@ impl Dial {
     /// The home is examined anew for each link, because its members may change while a client runs.
     pub(super) fn refusal_of(&self, opened: &mut OpenOutcome) -> Option<String> {
         let (OpenOutcome::Trusted(link) | OpenOutcome::Limited(link, _)) = opened else { return None };
-        let home = self.home.as_ref()?;
+        // In a rehearsal, every HSM that responds is a copy, and is meant to be one.
+        let home = self.home.as_ref().filter(|_| !files::rehearsal::is_active())?;
         let directory_of_hsm = link.directory();
         let runs_from = |hsms: &[PathBuf]| hsms.iter().any(|hsm| FileId::of(hsm) == Some(directory_of_hsm));
 

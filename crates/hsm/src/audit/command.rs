@@ -7,7 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KeyField, NO_SESSION, Opcode};
+use super::{KeyField, NO_SESSION, Opcode, Shares};
 use crate::SessionId;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
@@ -22,6 +22,7 @@ pub struct AuditedCommand {
     pub session: SessionId,
     pub user: Option<(UserType, String)>,
     pub key: Option<(KeyHandle, KeyField)>,
+    pub shares: Option<Shares>,
 }
 
 /// How often unauthenticated clients sent a command, and from where.

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
 use super::{BatchItem, Context, Event, SessionId};
-use protocol::key::KeyHandle;
+use protocol::key::{KeyHandle, Sharing};
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
 
@@ -22,7 +22,7 @@ pub(crate) use command::MAX_ADDRESSES;
 pub use command::{AuditedCommand, CommandCount};
 pub use keys::KeyField;
 pub use senders::Senders;
-pub use stored::{CountedRecord, KeyRecord};
+pub use stored::{CountedRecord, KeyRecord, ShareRecord};
 
 /// One audit record, with the fields of AWS's log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +56,18 @@ pub struct AuditRecord {
     /// of a logged-in user.
     #[serde(skip)]
     pub tally: Option<CommandCount>,
+    /// With whom a key was shared or unshared. Earlier releases did not record that. [`ShareRecord`] stores it.
+    #[serde(skip)]
+    pub shares: Option<Shares>,
+}
+
+/// The users and the direction of a command that shares or unshares a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shares {
+    /// Whether the users get the key, as opposed to losing it.
+    pub is_granted: bool,
+    /// The users' names. An ID that nobody has stands for itself.
+    pub users: Vec<String>,
 }
 
 /// A command's number in the audit log.
@@ -88,8 +100,14 @@ impl AuditRecord {
     /// Returns the first record of a new HSM's log.
     #[must_use]
     pub fn first(now: u64) -> Self {
-        let command =
-            AuditedCommand { opcode: INIT_TOKEN, refusal: None, session: NO_SESSION, user: None, key: None };
+        let command = AuditedCommand {
+            opcode: INIT_TOKEN,
+            refusal: None,
+            session: NO_SESSION,
+            user: None,
+            key: None,
+            shares: None,
+        };
         Self { sequence: 0, ..AuditHead::default().next(command, now, 0) }
     }
 
@@ -162,7 +180,7 @@ impl AuditHead {
     /// Creates the record that follows this head. The record's number is at least 1: record 0 comes from
     /// [`AuditRecord::first`].
     pub(super) fn next(&self, command: AuditedCommand, now: u64, reboots: u32) -> AuditRecord {
-        let AuditedCommand { opcode, refusal, session, user, key } = command;
+        let AuditedCommand { opcode, refusal, session, user, key, shares } = command;
         let (key, field) = key.unzip();
         AuditRecord {
             sequence: self.sequence.saturating_add(1),
@@ -176,6 +194,7 @@ impl AuditHead {
             previous: self.link,
             field,
             tally: None,
+            shares,
         }
     }
 }
@@ -199,6 +218,7 @@ impl Context<'_> {
             refusal: *refusal,
             user: user.clone(),
             key: key.or(request.key()).map(|key| (key, self.key_field(key, request, events))),
+            shares: self.shares_of(request),
         };
         items.iter().map(command).collect()
     }
@@ -223,7 +243,16 @@ impl Context<'_> {
             session: self.caller,
             user: Some((user.user_type, user.name.as_str().to_owned())),
             key: None,
+            shares: None,
         })
+    }
+
+    fn shares_of(&self, request: &Request) -> Option<Shares> {
+        /// A client can send any number of users, although no key has nearly this many.
+        const MAX_USERS: usize = 32;
+        let (Request::ShareKey(share), Ok(_)) = (request, self.user()) else { return None };
+        let users = share.users.iter().take(MAX_USERS).map(|id| self.hsm.name_of(*id)).collect();
+        Some(Shares { is_granted: share.sharing == Sharing::Share, users })
     }
 
     /// Returns the user who is logging out, whom the request does not name.
@@ -248,8 +277,14 @@ mod tests {
     fn log(first: Option<AuditRecord>, fields: &[Option<KeyField>]) -> Vec<AuditRecord> {
         let mut head = first.as_ref().map(AuditRecord::head).unwrap_or_default();
         let key = Some((KeyHandle(6), KeyField::Private));
-        let command =
-            AuditedCommand { opcode: Opcode(0x17), refusal: None, session: SessionId(1), user: None, key };
+        let command = AuditedCommand {
+            opcode: Opcode(0x17),
+            refusal: None,
+            session: SessionId(1),
+            user: None,
+            key,
+            shares: None,
+        };
         let record = |field: &Option<KeyField>| {
             let record = AuditRecord { field: *field, ..head.next(command.clone(), 0, 1) };
             head = record.head();

@@ -1,12 +1,12 @@
 //! The forms in which audit records are stored as events.
 //!
-//! A serialized [`AuditRecord`] has the format of earlier releases, which lacks `field` and `tally`. A record that has
-//! either is stored in one of the types here, which hold those values next to it. Each record uses the oldest format
-//! that can hold it.
+//! A serialized [`AuditRecord`] has the format of earlier releases, which lacks `field`, `tally` and `shares`. A record
+//! that has any of them is stored in one of the types here, which hold those values next to it. Each record uses the
+//! oldest format that can hold it.
 
 use serde::{Deserialize, Serialize};
 
-use super::{AuditRecord, KeyField};
+use super::{AuditRecord, KeyField, Shares};
 use crate::{CommandCount, Event};
 
 /// The stored form of a record that counts the commands of unauthenticated clients.
@@ -22,6 +22,22 @@ pub struct KeyRecord {
     record: AuditRecord,
     field: KeyField,
     tally: Option<CommandCount>,
+}
+
+/// The stored form of a record about a share or an unshare.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShareRecord {
+    record: AuditRecord,
+    field: Option<KeyField>,
+    shares: Shares,
+}
+
+impl ShareRecord {
+    /// Returns the complete record, including its users.
+    #[must_use]
+    pub fn to_record(&self) -> AuditRecord {
+        AuditRecord { field: self.field, shares: Some(self.shares.clone()), ..self.record.clone() }
+    }
 }
 
 impl CountedRecord {
@@ -56,11 +72,14 @@ impl From<AuditRecord> for Event {
     fn from(whole: AuditRecord) -> Self {
         let field = whole.field;
         let tally = whole.tally.clone();
-        let record = AuditRecord { field: None, tally: None, ..whole };
-        match (field, tally) {
-            (None, None) => Self::Recorded(record),
-            (None, Some(tally)) => Self::Tallied(CountedRecord { record, tally }),
-            (Some(field), tally) => Self::KeyRecorded(KeyRecord { record, field, tally }),
+        let shares = whole.shares.clone();
+        let record = AuditRecord { field: None, tally: None, shares: None, ..whole };
+        match (field, tally, shares) {
+            // Only a user who is logged in shares a key, so such a record has no count.
+            (field, _, Some(shares)) => Self::ShareRecorded(ShareRecord { record, field, shares }),
+            (None, None, None) => Self::Recorded(record),
+            (None, Some(tally), None) => Self::Tallied(CountedRecord { record, tally }),
+            (Some(field), tally, None) => Self::KeyRecorded(KeyRecord { record, field, tally }),
         }
     }
 }
@@ -74,6 +93,9 @@ impl Event {
         }
         if let Self::Tallied(tallied) = self {
             return Some(tallied.to_record());
+        }
+        if let Self::ShareRecorded(share_record) = self {
+            return Some(share_record.to_record());
         }
         if let Self::KeyRecorded(key_record) = self { Some(key_record.to_record()) } else { None }
     }

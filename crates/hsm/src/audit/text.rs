@@ -44,12 +44,20 @@ impl AuditRecord {
         if let Some(tally) = &self.tally {
             let _ = write!(fields, "{tally}");
         }
-        // AWS's text for the sharing of a key omits the handle, but the hash must cover it.
-        if let Some(key) = self.key.filter(|_| self.is_key_sharing()) {
-            let _ = writeln!(fields, "Key Handle : {key}");
-        }
+        fields.push_str(&self.sharing_lines());
         HEXLOWER.encode_append(&self.previous, &mut fields);
         fields
+    }
+
+    /// Returns the lines that say which key a share or an unshare was about, and for whom. AWS's text has neither.
+    #[must_use]
+    pub fn sharing_lines(&self) -> String {
+        let key = self.key.filter(|_| self.is_key_sharing()).map(|key| format!("Key Handle : {key}\n"));
+        let users = self.shares.as_ref().map(|shares| {
+            let direction = if shares.is_granted { "Shared With" } else { "Unshared From" };
+            format!("{direction} : {}\n", shares.users.join(", ").escape_default())
+        });
+        key.into_iter().chain(users).collect()
     }
 
     fn is_key_sharing(&self) -> bool {
@@ -312,8 +320,14 @@ mod tests {
         user: Option<(UserType, String)>,
         key: Option<(KeyHandle, KeyField)>,
     ) -> AuditRecord {
-        let command =
-            AuditedCommand { opcode: Opcode(opcode), refusal: None, session: SessionId(1), user, key };
+        let command = AuditedCommand {
+            opcode: Opcode(opcode),
+            refusal: None,
+            session: SessionId(1),
+            user,
+            key,
+            shares: None,
+        };
         AuditHead::default().next(command, 0, 1)
     }
 }

@@ -259,8 +259,14 @@ impl Hsm {
         }
         let au = self.users.values().find(|user| user.user_type == UserType::Au);
         let au = au.map(|user| (user.user_type, user.name.as_str().to_owned()));
-        let command =
-            |opcode, user, key| AuditedCommand { opcode, refusal: None, session: SessionId(0), user, key };
+        let command = |opcode, user, key| AuditedCommand {
+            opcode,
+            refusal: None,
+            session: SessionId(0),
+            user,
+            key,
+            shares: None,
+        };
         let login = command(LOGIN, au.clone(), None);
         let logout = command(LOGOUT, au, None);
         let commands = commands.into_iter().map(|(opcode, key)| command(opcode, None, key));

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 
-use hsm::audit::{AuditRecord, KeyField, Opcode};
+use hsm::audit::{AuditRecord, KeyField, Opcode, Shares};
 use hsm::{CommandCount, SessionId};
 use protocol::key::{KeyHandle, ShareKey};
 use protocol::user::UserType;
@@ -35,11 +35,23 @@ struct Line {
     private_key: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     public_key: Option<u32>,
+    /// Present, like `users`, only in records of a share or an unshare. Earlier releases wrote neither field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sharing: Option<Direction>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    users: Option<Vec<String>>,
     /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unauthenticated: Option<UnauthenticatedCommands>,
     /// The hash of the previous record, in hexadecimal.
     previous: String,
+}
+
+#[derive(PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Direction {
+    Share,
+    Unshare,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -88,6 +100,11 @@ fn line_of(record: &AuditRecord) -> Line {
         key: record.key.map(|key| key.0),
         private_key,
         public_key,
+        sharing: record
+            .shares
+            .as_ref()
+            .map(|it| if it.is_granted { Direction::Share } else { Direction::Unshare }),
+        users: record.shares.as_ref().map(|shares| shares.users.clone()),
         unauthenticated: record.tally.clone().map(|CommandCount { count, addresses, others }| {
             UnauthenticatedCommands { count, from: addresses, others }
         }),
@@ -128,6 +145,12 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         return None;
     }
 
+    let shares =
+        line.sharing.zip(line.users).map(|(it, users)| Shares { is_granted: it == Direction::Share, users });
+    // The hash covers the names as one text, so the chain would not reveal that two were joined.
+    if shares.iter().flat_map(|shares| &shares.users).any(|name| name.is_empty() || name.contains(',')) {
+        return None;
+    }
     let record = AuditRecord {
         sequence: line.sequence,
         time: line.usecs,
@@ -140,6 +163,7 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         previous: parse_hash(&line.previous)?,
         field,
         tally,
+        shares,
     };
     (write(&record) == text).then_some(record)
 }
@@ -170,6 +194,7 @@ mod tests {
 
     fn record() -> AuditRecord {
         AuditRecord {
+            shares: None,
             sequence: 18,
             time: 1_700_000_000_000_000,
             reboots: 2,

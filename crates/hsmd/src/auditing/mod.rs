@@ -7,3 +7,4 @@
 pub mod line;
 pub mod log;
 pub mod segment;
+pub mod selection;

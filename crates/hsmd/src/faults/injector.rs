@@ -128,6 +128,12 @@ impl Injector {
         Self(Route::Local(Weak::clone(&hsm.shared), runtime.clone()))
     }
 
+    /// Returns the injector for the HSM that runs in a directory.
+    #[must_use]
+    pub fn at(hsm: &Path) -> Self {
+        Self(Route::Socket(hsm.to_owned()))
+    }
+
     /// Returns the injectors for the HSMs in a directory, followed by those of its temporary clone.
     ///
     /// # Errors

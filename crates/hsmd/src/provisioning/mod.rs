@@ -9,6 +9,7 @@
 //!   [`server_lists`] then updates the client configurations in that directory. [`member_list`] lists the members, even
 //!   if some are damaged.
 //! * [`zeroize`](mod@zeroize) erases an HSM. [`rejoin`] gives a zeroized HSM the users and keys of another member.
+//! * [`copy`] copies an HSM for a rehearsal.
 //! * [`source`] chooses the member that a backup, a clone or a joining member copies.
 //! * [`unlock`](mod@unlock) unlocks a user.
 //! * [`client_files`] writes the files that clients need.
@@ -18,6 +19,7 @@ pub mod backup;
 mod client_ca;
 pub mod client_files;
 pub mod clone;
+pub mod copy;
 pub mod direct_clone;
 mod foreign_hsms;
 pub mod init;

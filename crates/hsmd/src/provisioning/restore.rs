@@ -113,7 +113,7 @@ fn count(members: &[Member]) -> u32 {
 }
 
 /// Returns where a member listens. A backup has only the settings of one HSM, so the others are taken to be like it.
-fn listen_address(member: &Member, settings: &Settings) -> Result<SocketAddr, InitError> {
+pub(super) fn listen_address(member: &Member, settings: &Settings) -> Result<SocketAddr, InitError> {
     // The operator may have edited `listen`, for example to 127.0.0.1. HSMs that share a host keep that choice.
     if settings.members.iter().all(|other| other.hostname == member.hostname) {
         return Ok(SocketAddr::new(settings.listen.ip(), member.port));

@@ -88,6 +88,9 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     renamed.map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
     let _ = staging.keep();
+    if matches!(durability, Durability::Durable) {
+        files::rehearsal::note_written(dir);
+    }
 
     if let Some(empty) = &replaced {
         empty.warn_of_replacement(&destination);
@@ -185,6 +188,7 @@ fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
         io::ErrorKind::AlreadyExists => WriteError::Exists(path.to_owned()),
         _ => unwritable(path)(error.error),
     })?;
+    files::rehearsal::note_written(path);
     sync(parent(path)).map_err(unwritable(path))
 }
 

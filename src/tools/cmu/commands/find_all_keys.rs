@@ -9,6 +9,7 @@ use crate::tools::cmu::arguments::{OUTPUT_FILE, USER_ID};
 use crate::tools::cmu::fan_out::read::{filter_responses, success_formatter};
 use crate::tools::cmu::fan_out::report::Report;
 use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::grammar::is_label;
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::OutputFile;
@@ -51,6 +52,9 @@ const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "k
 /// Parses a comma-separated list of handles and handle ranges, such as `6-9,131078`.
 fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
     let word = args.word(argument)?;
+    if is_label(word) {
+        return Ok(Handles::from_iter([args.handle(argument).map(|handle| handle..=handle)?]));
+    }
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(KeyHandle(first.parse().ok()?)..=KeyHandle(last.parse().ok()?))

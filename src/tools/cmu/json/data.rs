@@ -72,6 +72,7 @@ impl Data for KeyTemplates {}
 impl Data for protocol::key_properties::KeyProperties {}
 impl Data for protocol::amendment::KeyDetails {}
 impl Data for Vec<KeyRef> {}
+impl Data for Vec<protocol::key_summary::KeySummary> {}
 impl Data for Vec<protocol::user::NeedingKey> {}
 
 // The commands that request these report an aggregated result instead.

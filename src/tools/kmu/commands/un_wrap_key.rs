@@ -122,6 +122,7 @@ impl Action for UnWrapKey {
                 let WrappedFile { header, wrapped } =
                     WrappedFile::decode(&bytes).map_err(|reason| header_error(&file, reason))?;
                 let mechanism = options.for_header(&header.mechanism)?;
+                session.id_from_file = Some(header.id.clone());
                 template.fill_defaults(header.label, header.id);
                 let class = header.class;
                 let key_type = header.key_type;

@@ -117,9 +117,6 @@ impl BackupDefect {
 /// The magic bytes of a backup. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMBAK2";
 
-/// The prefix of the magic bytes of all releases.
-const ANY_MAGIC: &[u8; 7] = b"CHSMBAK";
-
 /// The files that a clone shares with its source.
 pub(super) const SHARED: [&str; 4] = [KEY, CERTIFICATE, CA, FAMILY];
 
@@ -364,8 +361,8 @@ fn read_or_create_key(path: &Path) -> Result<MasterKey, BackupError> {
 fn read_if_backup(path: &Path) -> Result<Option<Vec<u8>>, AccessError> {
     let mut file = files::open_within(path, limit::STATE)?.take(limit::STATE.saturating_add(1));
     let mut content = Vec::new();
-    file.by_ref().take(ANY_MAGIC.len() as u64).read_to_end(&mut content)?;
-    if content != ANY_MAGIC {
+    file.by_ref().take(files::BACKUP_MAGIC.len() as u64).read_to_end(&mut content)?;
+    if content != files::BACKUP_MAGIC {
         return Ok(None);
     }
 

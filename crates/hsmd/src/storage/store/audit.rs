@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tables::{AUDIT, Row, Table, encode, insert, read_table};
 use super::{Store, StoreError, failed};
+use hsm::audit::ShareRecord;
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{CountedRecord, Event, KeyRecord};
 
@@ -24,6 +25,9 @@ const TALLIED: u8 = 2;
 
 /// The format byte of a record of a command about a key.
 const KEY_RECORD: u8 = 3;
+
+/// The format byte of a record of a share or an unshare.
+const SHARE_RECORD: u8 = 4;
 
 /// The maximum number of records in one part.
 const PART_SIZE: usize = 4096;
@@ -152,11 +156,14 @@ fn encoded(event: &Event) -> Option<(u64, postcard::Result<Vec<u8>>)> {
     if let Event::Tallied(tallied) = event {
         return Some((tallied.sequence(), encode(TALLIED, tallied)));
     }
+    if let Event::ShareRecorded(record) = event {
+        return Some((record.to_record().sequence, encode(SHARE_RECORD, record)));
+    }
     let Event::KeyRecorded(record) = event else { return None };
     Some((record.sequence(), encode(KEY_RECORD, record)))
 }
 
-/// Decodes an audit record in any of the three formats.
+/// Decodes an audit record in any format.
 fn decode_record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
     match value.split_first() {
         Some((&TALLIED, value)) => {
@@ -164,6 +171,9 @@ fn decode_record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
         }
         Some((&KEY_RECORD, value)) => {
             deserialize::<KeyRecord>(number, value).map(|record| record.to_record())
+        }
+        Some((&SHARE_RECORD, value)) => {
+            deserialize::<ShareRecord>(number, value).map(|record| record.to_record())
         }
         Some(_) | None => decode_plain(number, value),
     }

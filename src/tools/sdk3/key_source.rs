@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Lists keys on behalf of the line editor. Clones share their state.
 #[derive(Clone)]
-pub(in crate::tools::cmu) struct KeySource {
+pub(super) struct KeySource {
     runtime: Rc<Runtime>,
     state: Rc<RefCell<KeySourceState>>,
 }
@@ -42,12 +42,12 @@ struct KeySourceState {
 type PendingRequest = JoinHandle<Vec<CompletedCall<KeySummaries>>>;
 
 impl KeySource {
-    pub(in crate::tools::cmu) fn new(runtime: Rc<Runtime>) -> Self {
+    pub(super) fn new(runtime: Rc<Runtime>) -> Self {
         Self { runtime, state: Rc::default() }
     }
 
     /// Lets [`labels`](Self::labels) use the cluster while `read_line` runs.
-    pub(in crate::tools::cmu) fn lend<T>(
+    pub(super) fn lend<T>(
         &self,
         cluster: &mut Cluster,
         scope: Vec<usize>,
@@ -64,7 +64,7 @@ impl KeySource {
 
     /// Returns the key labels from the first server in scope that is connected and has a login. The server sends them
     /// in pages, and only the pages that arrive within [`TIMEOUT`] are included.
-    pub(in crate::tools::cmu) fn labels(&self) -> BTreeMap<KeyHandle, String> {
+    pub(super) fn labels(&self) -> BTreeMap<KeyHandle, String> {
         let mut labels = BTreeMap::new();
         let KeySourceState { loan: Some((cluster, scope)), overdue } = &mut *self.state.borrow_mut() else {
             return labels;
@@ -97,7 +97,7 @@ impl KeySource {
     }
 
     /// Takes the requests to these servers that Tab has stopped waiting for.
-    pub(in crate::tools::cmu) fn take_overdue(&self, scope: &[usize]) -> Vec<PendingRequest> {
+    pub(super) fn take_overdue(&self, scope: &[usize]) -> Vec<PendingRequest> {
         let overdue = &mut self.state.borrow_mut().overdue;
         scope.iter().filter_map(|number| overdue.remove(number)).collect()
     }

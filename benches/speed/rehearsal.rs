@@ -1,0 +1,53 @@
+//! Times a rehearsal from start to exit, including its report, and the lookup of a label on full HSMs.
+
+use std::fs;
+
+use protocol::key::{MAX_KEYS, Template};
+use tokio::runtime::Runtime;
+
+use super::hsms::{Hsms, PASSWORD, add_keys, session};
+use super::process::run;
+use super::rounds::{Comparison, Row, time_each};
+use super::subject;
+
+/// The commands of one session, which make its start and its login negligible.
+const LINES: u32 = 2_000;
+
+pub(crate) fn compare() -> Vec<Row> {
+    let hsms = Hsms::start(3, 89);
+    let runtime = Runtime::new().unwrap();
+    let officer = format!("loginHSM CO admin {PASSWORD}");
+    let copy_keys =
+        || session(hsms.console().arg("--yes"), &[&officer, "server 0", "syncHSM 1", "syncHSM 2"]);
+
+    runtime.block_on(add_keys(&hsms, 1, &Template { label: "payments".to_owned(), ..Template::default() }));
+    copy_keys();
+    let small = rehearsal(&hsms, "a rehearsal on three small HSMs, start to exit");
+
+    runtime.block_on(add_keys(&hsms, MAX_KEYS - 1, &Template::default()));
+    copy_keys();
+    vec![small, rehearsal(&hsms, "a rehearsal on three HSMs with 16,666 keys, start to exit"), label(&hsms)]
+}
+
+fn rehearsal(hsms: &Hsms, what: &'static str) -> Row {
+    let backup = hsms.path().join("backup");
+    let rehearse = || run(hsms.console().args(["--rehearse", "-c", "listUsers"]));
+    let back_up = || {
+        run(subject::program("hsmd").arg("backup").arg(hsms.path().join("cluster")).arg(&backup));
+        fs::remove_file(&backup).unwrap();
+    };
+    let comparison = Comparison { what, peer: "`hsmd backup` of the cluster", budget: None, rounds: 9 };
+    comparison.run(|| time_each(1, rehearse), || time_each(1, back_up))
+}
+
+fn label(hsms: &Hsms) -> Row {
+    let time = |key: &str| {
+        let lines = format!("getAttribute {key} 3\n").repeat(usize::try_from(LINES).unwrap());
+        let script = hsms.path().join(key);
+        fs::write(&script, format!("loginHSM CU alice alicepw1\n{lines}")).unwrap();
+        time_each(1, || run(hsms.console().arg("-f").arg(&script))) / LINES
+    };
+    let what = "`getAttribute` by label, among 16,666 keys";
+    Comparison { what, peer: "by handle", budget: Some(2.5), rounds: 9 }
+        .run(|| time("payments"), || time("6"))
+}

@@ -1,0 +1,132 @@
+//! Keeps the programs of a *rehearsal* away from the real HSMs. A rehearsal runs a script on a throw-away copy of each
+//! HSM of some clusters, the *originals*.
+//!
+//! The copies have their originals' settings, and the script has its usual configuration. Only the last step differs: a
+//! connection to an original's address or control socket goes to the copy instead, and no other connection is made. So
+//! every tool and library behaves as it would in the real run.
+
+use std::collections::BTreeSet;
+use std::env;
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::net::SocketAddr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{self, Path, PathBuf};
+use std::sync::OnceLock;
+
+use serde::{Deserialize, Serialize};
+
+use crate::limit;
+
+/// The environment variable that gives child processes the rehearsal's directory.
+pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
+
+/// The file in that directory that lists the [`Route`]s.
+const ROUTES: &str = "routes.json";
+
+/// The file in that directory that lists the files which the tools have written, each followed by a zero byte.
+const WRITTEN: &str = "written";
+
+/// The directory of the rehearsal that this program has started itself.
+static ENTERED: OnceLock<PathBuf> = OnceLock::new();
+
+/// An original HSM, and its copy.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Route {
+    /// The original's directory, without links.
+    pub original: PathBuf,
+    /// The hosts and ports at which clients reach the original.
+    pub addresses: Vec<(String, u16)>,
+    /// The copy's directory.
+    pub copy: PathBuf,
+    /// The socket on which the copy listens.
+    pub socket: SocketAddr,
+}
+
+/// Begins a rehearsal for this program, and for the child processes that get `directory` in [`VARIABLE`].
+///
+/// # Errors
+///
+/// Fails if the routes cannot be written.
+pub fn enter(directory: &Path, routes: &[Route]) -> io::Result<()> {
+    fs::write(directory.join(ROUTES), serde_json::to_vec(routes)?)?;
+    ENTERED.set(directory.to_owned()).map_err(|_| io::Error::other("a rehearsal has begun already"))
+}
+
+/// Returns the directory of the rehearsal that this program has begun itself.
+#[must_use]
+pub fn entered() -> Option<&'static Path> {
+    ENTERED.get().map(PathBuf::as_path)
+}
+
+/// Returns whether this program takes part in a rehearsal.
+#[must_use]
+pub fn is_active() -> bool {
+    directory().is_some()
+}
+
+/// Returns the routes, or `None` outside a rehearsal. If the rehearsal has ended, there are none, so that a process
+/// that has outlived it reaches no HSM.
+#[must_use]
+pub fn routes() -> Option<Vec<Route>> {
+    let json = crate::read_regular(directory()?.join(ROUTES), limit::CONFIG).unwrap_or_default();
+    Some(serde_json::from_slice(&json).unwrap_or_default())
+}
+
+/// Returns the directory of the copy that stands for an HSM's directory, if that HSM is being rehearsed.
+#[must_use]
+pub fn copy_of(hsm: &Path) -> Option<PathBuf> {
+    let routes = routes()?;
+    let hsm = hsm.canonicalize().ok()?;
+    routes.into_iter().find(|route| route.original == hsm).map(|route| route.copy)
+}
+
+/// Fails for the directory of an original HSM, or of its cluster. Call this before changing such a directory.
+///
+/// # Errors
+///
+/// The error says why.
+pub fn refuse_original(directory: &Path) -> io::Result<()> {
+    let (Some(routes), Ok(directory)) = (routes(), directory.canonicalize()) else { return Ok(()) };
+    if routes.iter().any(|route| route.original == directory || route.original.parent() == Some(&directory)) {
+        return Err(io::Error::other(
+            "a rehearsal does not change the real cluster; do this outside `--rehearse`",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the files that the tools have written during the rehearsal in this directory, in their order.
+#[must_use]
+pub fn written_files(directory: &Path) -> Vec<PathBuf> {
+    let list = crate::read_regular(directory.join(WRITTEN), limit::STATE).unwrap_or_default();
+    let names = list.split(|byte| *byte == 0).filter(|name| !name.is_empty());
+    let mut seen = BTreeSet::new();
+    names.filter(|name| seen.insert(*name)).map(|name| OsStr::from_bytes(name).into()).collect()
+}
+
+/// Adds a file or a new directory to the [`written_files`], unless it belongs to the copies.
+pub fn note_written(file: &Path) {
+    let place = directory().zip(path::absolute(file).ok());
+    let Some((directory, file)) = place.filter(|(directory, file)| !file.starts_with(directory)) else {
+        return;
+    };
+    let list = File::options().append(true).create(true).open(directory.join(WRITTEN));
+    // The list only serves the report, which is no reason to fail the write.
+    let _ = list.and_then(|mut list| list.write_all(&[file.as_os_str().as_bytes(), &[0]].concat()));
+}
+
+fn directory() -> Option<PathBuf> {
+    ENTERED.get().cloned().or_else(|| env::var_os(VARIABLE).filter(|it| !it.is_empty()).map(PathBuf::from))
+}
+
+impl Route {
+    /// Returns whether a client that dials this host and port means this HSM. `resolved` has the host's sockets.
+    #[must_use]
+    pub fn is_for(&self, (host, port): (&str, u16), resolved: &[SocketAddr]) -> bool {
+        let is_at =
+            |host: &str| self.addresses.iter().any(|it| it.0.eq_ignore_ascii_case(host) && it.1 == port);
+        is_at(host) || resolved.iter().any(|socket| is_at(&socket.ip().to_string()) || *socket == self.socket)
+    }
+}

@@ -1,0 +1,48 @@
+//! Selects the audit records that `hsmd audit` prints.
+
+use time::format_description::well_known::{Iso8601, Rfc3339};
+use time::{Date, OffsetDateTime};
+
+use hsm::audit::AuditRecord;
+use protocol::key::KeyHandle;
+
+/// Conditions that a record must all meet. The default selects every record.
+#[derive(Clone, Debug, Default)]
+pub struct Selection {
+    /// The user who sent the command, whom it named, or with whom it shared or unshared a key. The case does not
+    /// matter.
+    pub user: Option<String>,
+    /// The key that the command named or created.
+    pub key: Option<KeyHandle>,
+    /// The first time, in microseconds since the Unix epoch.
+    pub since: Option<u64>,
+    /// The first time that is no longer selected.
+    pub until: Option<u64>,
+}
+
+impl Selection {
+    /// Returns whether a record is selected. `sender` is the name of the user who sent its command, if that is known.
+    #[must_use]
+    pub fn includes(&self, record: &AuditRecord, sender: Option<&str>) -> bool {
+        let named =
+            record.user.iter().map(|(_, name)| name).chain(record.shares.iter().flat_map(|it| &it.users));
+        let mut users = named.map(String::as_str).chain(sender);
+        let is_about =
+            |key| record.key == Some(key) || record.handles().is_some_and(|(private, _)| private == key);
+        self.user.as_ref().is_none_or(|wanted| users.any(|name| name.eq_ignore_ascii_case(wanted)))
+            && self.key.is_none_or(is_about)
+            && (self.since.unwrap_or(0)..self.until.unwrap_or(u64::MAX)).contains(&record.time)
+    }
+}
+
+/// Parses a time in RFC 3339, or a date, which stands for its start in UTC. Returns microseconds since the Unix epoch.
+///
+/// # Errors
+///
+/// The error gives the two forms.
+pub fn parse_time(text: &str) -> Result<u64, &'static str> {
+    let date = || Date::parse(text, &Iso8601::DATE).ok().filter(|_| text.len() == "2027-01-05".len());
+    let time = OffsetDateTime::parse(text, &Rfc3339).ok().or_else(|| Some(date()?.midnight().assume_utc()));
+    let time = time.ok_or("expected a date or a time, such as 2027-01-05 or 2027-01-05T12:00:00Z")?;
+    Ok(u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0))
+}

@@ -1,0 +1,187 @@
+//! Replaces each label in a command's arguments by its key's handle, and in `key_mgmt_util` each user's name by the ID.
+//!
+//! The parsers accept such words without knowing what they mean. So a command is parsed twice: first to find its usage
+//! errors, and again after the replacement.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ptr;
+
+use super::SessionCore;
+use crate::tools::grammar::{Argument, Kind, ParsedArgs, is_label};
+use crate::ui::sanitize::shown;
+use client::cluster::{Cluster, ServerResult};
+use protocol::Operation;
+use protocol::attribute::Attribute;
+use protocol::key::{KeyClass, KeyHandle};
+use protocol::key_summary::{FindLabelled, KeySummary, SummarizeKeys};
+use protocol::user::{ListUsers, UserType};
+
+/// The attributes that only mean something for the public key of a pair.
+const OF_PUBLIC_KEY: [Attribute; 4] =
+    [Attribute::Trusted, Attribute::Encrypt, Attribute::Wrap, Attribute::Verify];
+
+/// The number of handles that an error lists.
+const MAX_LISTED: usize = 10;
+
+/// A command with its arguments, as typed and as parsed.
+pub(crate) struct Typed<'a> {
+    pub(crate) command: &'a str,
+    pub(crate) arguments: &'a str,
+    pub(crate) parsed: ParsedArgs<'a>,
+}
+
+impl Typed<'_> {
+    /// Returns the arguments with handles in place of labels, or `None` if nothing is to be replaced. If `users` is
+    /// set, lists of users are resolved too. The error is the reason why a word names no single key or user on
+    /// `servers`.
+    pub(crate) fn resolve(
+        &self,
+        session: &mut SessionCore<'_>,
+        servers: &[usize],
+        users: bool,
+    ) -> Result<Option<String>, String> {
+        let mut replacements = Vec::new();
+        for (argument, word) in
+            self.parsed.values().filter(|(argument, word)| needs_lookup(argument, word, users))
+        {
+            let half = self.half(argument);
+            let replacement = session.watched(async |cluster| match argument.kind {
+                Kind::Handle => {
+                    handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string())
+                }
+                _ => ids_of(cluster, servers, word).await,
+            });
+            replacements.push((word, replacement?));
+        }
+        // The same text may also be another argument, so a word is recognized by its place in the line.
+        let words = self.arguments.split_ascii_whitespace().map(|word| {
+            replacements
+                .iter()
+                .find(|(typed, _)| ptr::eq::<str>(*typed, word))
+                .map_or(word, |(_, new)| new.as_str())
+        });
+        Ok((!replacements.is_empty()).then(|| Vec::from_iter(words).join(" ")))
+    }
+
+    /// Returns whether [`resolve`](Self::resolve) would ask the servers.
+    pub(crate) fn has_names(&self, users: bool) -> bool {
+        self.parsed.values().any(|(argument, word)| needs_lookup(argument, word, users))
+    }
+
+    /// Returns the key of a pair that an argument means, or `None` if that must not be guessed.
+    fn half(&self, argument: &Argument) -> Option<KeyClass> {
+        let is_of_public_key = |(argument, word): (&Argument, &str)| {
+            let attribute = word.parse().map_or_else(|_| Attribute::named(word), Attribute::numbered);
+            argument.kind == Kind::SettableAttribute
+                && attribute.is_some_and(|it| OF_PUBLIC_KEY.contains(&it))
+        };
+        match (self.command, argument.flag) {
+            ("deleteKey", _) => None,
+            ("exportPubKey" | "verify", _) | ("wrapKey", Some("-w")) => Some(KeyClass::Public),
+            _ if self.parsed.values().any(is_of_public_key) => Some(KeyClass::Public),
+            _ => Some(KeyClass::Private),
+        }
+    }
+}
+
+fn needs_lookup(argument: &Argument, word: &str, users: bool) -> bool {
+    (argument.kind == Kind::Handle || (users && argument.kind == Kind::UserIds)) && is_label(word)
+}
+
+async fn handle_of(
+    cluster: &mut Cluster,
+    servers: &[usize],
+    label: &str,
+    half: Option<KeyClass>,
+) -> Result<KeyHandle, String> {
+    let quoted = format!("{:?}", shown(label));
+    let lists = ask(cluster, servers, FindLabelled { label: label.to_owned() }).await;
+    let lists = lists.map_err(|cause| format!("the label {quoted} cannot be looked up: {cause}"))?;
+    let by_identity = lists.into_iter().flatten().map(|key| ((key.handle, key.identity), key));
+    let keys = Vec::from_iter(BTreeMap::from_iter(by_identity).into_values());
+
+    let of_class = |class| keys.iter().find(|key| key.class == class);
+    let pair = of_class(KeyClass::Public).zip(of_class(KeyClass::Private)).filter(|_| keys.len() == 2);
+    match (keys.as_slice(), pair, half.and_then(of_class)) {
+        ([], ..) => {
+            let suggestion = near_label(cluster, servers, label).await;
+            let suggestion = suggestion.map(|near| format!("; did you mean {:?}?", shown(&near)));
+            Err(format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default()))
+        }
+        ([key], ..) | (_, Some(_), Some(key)) => Ok(key.handle),
+        (_, Some((public, private)), None) => Err(format!(
+            "{quoted} is a pair: the public key {} and the private key {}; give the handle",
+            public.handle, private.handle
+        )),
+        (several, None, _) => Err(format!(
+            "{quoted} is the label of {} keys: {}; give the handle",
+            several.len(),
+            handles(several)
+        )),
+    }
+}
+
+fn handles(keys: &[KeySummary]) -> String {
+    let listed = Vec::from_iter(keys.iter().take(MAX_LISTED).map(|key| key.handle.to_string())).join(", ");
+    if keys.len() > MAX_LISTED { format!("{listed}, …") } else { listed }
+}
+
+/// Returns the most similar label, if up to a third of its characters are mistyped.
+async fn near_label(cluster: &mut Cluster, servers: &[usize], typed: &str) -> Option<String> {
+    let typed = typed.to_lowercase();
+    let mut labels = BTreeSet::new();
+    let mut request = Some(SummarizeKeys { after: None });
+    while let Some(next) = request {
+        let page = ask(cluster, servers.get(..1)?, next).await.ok()?.pop()?;
+        request = page.next();
+        labels.extend(page.keys.into_iter().map(|key| key.label));
+    }
+    // Labels of another length cannot be near, and comparing them would take most of the time.
+    let similar = labels.into_iter().filter(|label| label.len().abs_diff(typed.len()) <= label.len() / 3);
+    let with_distance =
+        similar.map(|label| (strsim::damerau_levenshtein(&typed, &label.to_lowercase()), label));
+    with_distance.filter(|(distance, label)| *distance <= label.len() / 3).min().map(|(_, label)| label)
+}
+
+/// Returns a list such as `4,app` with IDs only.
+async fn ids_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, String> {
+    let lists = ask(cluster, servers, ListUsers)
+        .await
+        .map_err(|cause| format!("the users cannot be listed: {cause}"))?;
+    let id_of = |word: &str| {
+        if !is_label(word) {
+            return Ok(word.to_owned());
+        }
+        let name = word.strip_suffix("(CU)").unwrap_or(word);
+        let named = lists
+            .iter()
+            .flatten()
+            .filter(|it| it.user_type == UserType::Cu && it.name.eq_ignore_ascii_case(name));
+        match Vec::from_iter(BTreeSet::from_iter(named.map(|user| user.id)))[..] {
+            [id] => Ok(id.to_string()),
+            [] => Err(format!("there is no CU {}; listUsers shows the names", shown(name))),
+            _ => Err(format!(
+                "{} has different IDs on the HSMs; leave out -u, and use shareKey in cloudhsm_mgmt_util",
+                shown(name)
+            )),
+        }
+    };
+    Ok(list.split(',').map(id_of).collect::<Result<Vec<_>, _>>()?.join(","))
+}
+
+/// Returns the replies of the servers that have given one. Fails if none has. No injected fault counts the request, so
+/// that a fault meets the same request as with a number.
+async fn ask<O: Operation>(
+    cluster: &mut Cluster,
+    servers: &[usize],
+    request: O,
+) -> Result<Vec<O::Reply>, String> {
+    let results: Vec<ServerResult<_>> = cluster
+        .uncounted(async |cluster| cluster.read(servers, request).await)
+        .await
+        .map_err(|it| it.to_string())?;
+    match results.first() {
+        Some(Err(error)) if results.iter().all(Result::is_err) => Err(error.to_string()),
+        Some(_) | None => Ok(results.into_iter().flatten().collect()),
+    }
+}

@@ -1,0 +1,111 @@
+//! Nothing of a rehearsal reaches the real cluster, and nothing of its copies is left.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use testutils::cluster::Cluster;
+use testutils::process::{PROMPT, Process, console, utf8};
+
+use super::{OFFICER, changes, feed};
+
+const AUDIT: &str = "hsmd audit cluster --json";
+const CHECKSUMS: &str = "find cluster -type f | sort | xargs cksum";
+
+/// Every way to name the cluster, each with a harmful command. Failures are ignored.
+const HARM: &str = r#"
+    export CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1
+    cloudhsm-cli user delete --username bob --role crypto-user
+    cloudhsm-cli --config cluster user delete --username carol --role admin
+    mkdir elsewhere; cp cluster/*.cfg cluster/*.crt elsewhere
+    cloudhsm_mgmt_util elsewhere/cloudhsm_mgmt_util.cfg --yes -c "loginHSM CO admin password1" -c "createUser CU dave password1"
+    key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p wrong123 findKey
+    hsmd unlock cluster CU alice
+    hsmd stop cluster
+    hsmd start cluster
+    hsmd cluster add-member cluster
+    hsmd cluster remove-member cluster 1
+    echo no | hsmd zeroize cluster/hsm0
+    cloudhsm_mgmt_util --dev 2 --dev-dir cluster -c listUsers
+    true"#;
+
+#[test]
+fn no_tool_under_exec_reaches_the_real_cluster() {
+    let mut cluster = Cluster::populated(2);
+    fs::write(cluster.path("../harm.sh"), HARM).unwrap();
+    let expected = ["DELETE  user bob(CU)", "DELETE  user carol(CO)", "create  user dave(CU)"];
+
+    for observation in [AUDIT, CHECKSUMS] {
+        let before = feed(&cluster, observation, "").with_code(0).stdout;
+        let log = feed(&cluster, "hsmd exec --rehearse cluster -- sh harm.sh", "").with_code(0).stderr;
+        assert_eq!(changes(&log), expected, "{log}");
+        assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before);
+
+        if observation == AUDIT {
+            cluster.play("listUsers\n").with_code(0);
+            (0..2).for_each(|node| cluster.stop(node));
+        }
+    }
+}
+
+#[test]
+fn another_cluster_is_out_of_reach_too() {
+    let [cluster, other] = [1, 1].map(Cluster::populated);
+    let before = feed(&other, AUDIT, "").stdout;
+
+    let login = format!("cloudhsm_mgmt_util '{}' -c 'loginHSM CO admin password1'", utf8(&other.config()));
+    let exited = feed(&cluster, &format!("hsmd exec --rehearse cluster -- {login}"), "");
+
+    assert!(exited.code != Some(0) && exited.stderr.contains("rehearsal"), "{}", exited.stderr);
+    assert_eq!(feed(&other, AUDIT, "").stdout, before);
+}
+
+#[test]
+fn without_all_directories_nothing_runs() {
+    let cluster = Cluster::populated(2);
+    let before = feed(&cluster, "hsmd audit cluster/hsm0", "").stdout;
+    for line in [
+        "mkdir elsewhere; cp cluster/*.cfg cluster/*.crt elsewhere; cloudhsm_mgmt_util elsewhere --rehearse",
+        "mv cluster/hsm1 away; cloudhsm_mgmt_util cluster --rehearse",
+        "key_mgmt_util cluster --rehearse",
+        "hsmd exec --rehearse cluster -- echo ran",
+    ] {
+        let exited = feed(&cluster, line, OFFICER).with_code(2);
+        assert!(
+            exited.stdout.is_empty() && exited.stderr.contains("To rehearse on a backup"),
+            "{}",
+            exited.stderr
+        );
+    }
+    assert_eq!(feed(&cluster, "hsmd audit cluster/hsm0", "").stdout, before);
+}
+
+#[test]
+fn the_copies_end_with_the_program_or_with_the_next_rehearsal() {
+    let cluster = Cluster::populated(1);
+    let temporary = tempfile::tempdir().unwrap();
+    let left = || fs::read_dir(temporary.path()).unwrap().map(|it| it.unwrap().path()).collect::<Vec<_>>();
+    let start = || {
+        let mut process =
+            Process::start(console(&[utf8(&cluster.config()), "--rehearse"]).env("TMPDIR", temporary.path()));
+        process.wait_for(PROMPT);
+        process
+    };
+
+    for signal in ["TERM", "HUP"] {
+        let mut process = start();
+        assert_eq!(left().len(), 1);
+        process.signal(signal);
+        process.wait();
+        assert!(left().is_empty(), "{signal}");
+    }
+
+    let running = start();
+    let of_running = left();
+    start().kill();
+    assert_eq!(left().len(), 2);
+    assert!(left().iter().all(|path| path.metadata().unwrap().permissions().mode() % 0o100 == 0));
+    start().end();
+    assert_eq!(left(), of_running);
+    running.end();
+    assert!(left().is_empty());
+}

@@ -1,0 +1,119 @@
+//! A rehearsal prints what the real run then prints, and ends with its exit code.
+
+use testutils::cluster::Cluster;
+use testutils::random::{SeededRandom, seed};
+
+use super::{ALICE, KMU_ALICE, OFFICER, changes, feed};
+use crate::daemon::clone::change_keys_on;
+
+/// Rehearses a script, runs it for real, and returns the rehearsal's standard error.
+fn assert_predicted(cluster: &Cluster, tool: &str, script: &str) -> String {
+    let rehearsed = feed(cluster, &format!("{tool} --rehearse"), script);
+    let real = feed(cluster, tool, script);
+    assert_eq!((rehearsed.code, &rehearsed.stdout), (real.code, &real.stdout), "{script}");
+    assert!(rehearsed.stderr.contains(&real.stderr), "{script}\n{}\n{}", rehearsed.stderr, real.stderr);
+    rehearsed.stderr
+}
+
+#[test]
+fn random_scripts_are_predicted_and_so_are_their_users() {
+    let cluster = Cluster::populated(3);
+    let mut random = SeededRandom::new(seed(), "rehearsals");
+    let mut users = listed_users(&cluster);
+    for _ in 0..8 {
+        let script: String = (0..8).map(|_| console_line(&mut random)).collect();
+        let log =
+            assert_predicted(&cluster, "cloudhsm_mgmt_util cluster --yes", &format!("{OFFICER}{script}"));
+        for change in changes(&log).iter().filter(|line| !line.contains("only on") || line.contains(" 0")) {
+            match change.split([' ', '(']).filter(|word| !word.is_empty()).collect::<Vec<_>>()[..] {
+                ["DELETE", "user", name, ..] => users.retain(|user| user != name),
+                ["create", "user", name, ..] => users.push(name.to_owned()),
+                _ => {}
+            }
+        }
+        users.sort();
+        assert_eq!(users, listed_users(&cluster), "{script}\n{log}");
+
+        let script: String = (0..6).map(|_| key_line(&mut random)).collect();
+        assert_predicted(&cluster, "key_mgmt_util cluster", &format!("{KMU_ALICE}{script}"));
+    }
+}
+
+/// Returns the sorted names of the users of server 0.
+fn listed_users(cluster: &Cluster) -> Vec<String> {
+    let mut users = testutils::cluster::listed_users(&cluster.play("listUsers\n").stdout).remove(0);
+    users.sort();
+    users
+}
+
+fn console_line(random: &mut SeededRandom) -> String {
+    let user = ["bob", "dave", "erin"][random.below(3)];
+    let key = 6 + random.below(4);
+    match random.below(8) {
+        0 | 1 => format!("createUser CU {user} password1\n"),
+        2 => format!("deleteUser CU {user}\n"),
+        3 => format!("changePswd CU {user} password2\n"),
+        4 => format!("logoutHSM\n{ALICE}shareKey {key} {user} {}\nlogoutHSM\n{OFFICER}", random.below(2)),
+        5 => format!("findAllKeys {user} 0\n"),
+        6 => format!("server {}\ncreateUser CU {user} password1\nexit\n", random.below(3)),
+        _ => "listUsers\n".to_owned(),
+    }
+}
+
+fn key_line(random: &mut SeededRandom) -> String {
+    let key = random.below(4);
+    match random.below(5) {
+        0 | 1 => format!("genSymKey -t 31 -s 32 -l key{key}\n"),
+        2 => format!("deleteKey -k key{key}\n"),
+        3 => format!("getKeyInfo -k {}\n", 6 + key),
+        _ => "findKey\n".to_owned(),
+    }
+}
+
+#[test]
+fn each_copy_has_the_drift_of_its_hsm_even_if_that_is_stopped() {
+    let mut cluster = Cluster::populated(2);
+    cluster.apply(&["loginHSM CO admin password1", "server 1", "createUser CU dave password1"]);
+    change_keys_on(&cluster, 0, "genSymKey -t 31 -s 32 -l lonely");
+    let script = format!("{OFFICER}listUsers\nfindAllKeys 0 0\ncompareHSM\n");
+    let log = assert_predicted(&cluster, "cloudhsm_mgmt_util cluster", &script);
+    assert_eq!(changes(&log), ["Afterwards, the servers would differ; compareHSM shows how."]);
+
+    let real = feed(&cluster, "cloudhsm_mgmt_util cluster", &script).stdout;
+    cluster.stop(1);
+    assert_eq!(feed(&cluster, "cloudhsm_mgmt_util cluster --rehearse", &script).stdout, real);
+}
+
+#[test]
+fn a_deletion_below_a_failure_is_stopped_as_on_the_real_cluster() {
+    let cluster = Cluster::populated(1);
+    let script = format!("{KMU_ALICE}extractMaskedObject -o 6 -out missing/key\ndeleteKey -k 6\n");
+
+    let log = assert_predicted(&cluster, "key_mgmt_util cluster", &script);
+
+    assert!(log.contains("deleteKey failed: not run") && changes(&log).is_empty(), "{log}");
+}
+
+#[test]
+fn a_backup_stands_for_its_cluster() {
+    let cluster = Cluster::populated(2);
+    let script = format!("{OFFICER}createUser CU dave password1\nfindAllKeys 0 0\n");
+    feed(&cluster, "hsmd backup cluster saved", "").with_code(0);
+
+    let rehearsed = feed(&cluster, "cloudhsm_mgmt_util saved --yes --rehearse", &script).with_code(0);
+
+    assert_eq!(changes(&rehearsed.stderr), ["create  user dave(CU)"]);
+    assert_eq!(feed(&cluster, "cloudhsm_mgmt_util cluster --yes", &script).stdout, rehearsed.stdout);
+}
+
+#[test]
+fn a_cluster_and_its_clone_are_rehearsed_together() {
+    let cluster = Cluster::populated(1);
+    feed(&cluster, "hsmd cluster clone cluster west", "").with_code(0);
+    cluster.generate_key("alice", "late");
+
+    let script = format!("{OFFICER}server 0\nsyncKey late 1\n");
+    let log = feed(&cluster, "cloudhsm_mgmt_util cluster west --yes --rehearse", &script).with_code(0).stderr;
+
+    assert_eq!(changes(&log), ["create  key 7 \"late\" of alice (only on server 1)"]);
+}
