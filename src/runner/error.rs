@@ -17,7 +17,7 @@ pub enum RunnerError {
     Io(#[from] io::Error),
     #[error(transparent)]
     File(#[from] files::ReadError),
-    #[error("not a directive; docs/reference/directives.md lists them")]
+    #[error("not a directive; docs/test-clusters.md lists them")]
     NoDirective,
     #[error("not a directive; the form is: #! {0}")]
     Malformed(&'static str),
