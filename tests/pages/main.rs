@@ -42,7 +42,6 @@ const NOT_RUN: &[(&str, &str)] = &[
     (".ci/run", "runs this test"),
     (".ci/run quick", "runs this test"),
     ("cargo test --test transcripts -- create_user", "a test"),
-    ("cargo test --test soak", "a test"),
     ("cargo test --release --test soak -- --seconds 600 --seed 7", "takes minutes"),
     ("TRANSCRIPTS=overwrite cargo test --test transcripts", "would make any output the expected one"),
     ("DOCS=overwrite cargo test --test docs", "would make any help the expected one"),
@@ -101,11 +100,6 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("examples/recovery/with-aws.sh", "tests/aws/main.rs runs it"),
     ("fuzz/run wire -max_total_time=240", "takes minutes"),
     ("cargo install cargo-mutants --locked", "changes the machine"),
-    ("cargo mutants --re crates/hsm/src/quorum.rs", "takes an hour"),
-    (
-        "cargo mutants --re cmu/fan_out/change.rs -- --test binaries --test unauthenticated --test terminal",
-        "takes an hour",
-    ),
     ("git diff main >target/change.diff", "a clone for tests has no main"),
     ("cargo mutants --in-diff target/change.diff", "takes minutes"),
 ];

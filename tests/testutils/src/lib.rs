@@ -16,6 +16,18 @@
 //! A `Cluster` kills the daemons that `hsmd start` has started in or beside its directory. For any other directory, use
 //! [`background::BackgroundDaemons`].
 //!
+//! # Any machine
+//!
+//! * Start each process with [`environment::clean_command`], so that no proxy, language or `CLOUDHSM_` variable changes
+//!   a result. Use `without_installation` for a program that would read `/opt/cloudhsm`.
+//! * The checkout and the build may lie anywhere, so find a program with [`process::program_path`], and quote every
+//!   path that goes to a shell. A [`cover`] gives a test its own `/opt` or `/var/lib`.
+//! * Probe for one of the [`privileges`], not for root. Containers forbid user namespaces and `CAP_SYS_PTRACE`, and
+//!   Ubuntu 24.04 restricts those namespaces.
+//! * Temporary files go to `TMPDIR` if it is set, and otherwise to `/dev/shm` if that has 512 MiB free and allows
+//!   execution.
+//! * Take an RSA or DSA key from `tests/keys`, unless the test is about generating one.
+//!
 //! # How to wait
 //!
 //! * Wait for a result that lasts: output, a line in a log, a metric, or an exit. [`process::Process`] and
