@@ -147,7 +147,7 @@ impl Tool {
     }
 
     /// Returns the callbacks with which a console hides this tool's passwords, keeps its history, completes its
-    /// commands, and hints at their arguments. Only a session of `cloudhsm_mgmt_util` fills `completion`.
+    /// commands, and hints at their arguments. No session of `cloudhsm-cli` fills `completion`.
     pub(crate) fn language(self, completion: &CompletionData) -> Language {
         let completion = completion.clone();
         match self {

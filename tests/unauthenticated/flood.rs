@@ -32,7 +32,6 @@ fn a_co_logs_in_during_a_flood_from_hundreds_of_addresses() {
     }
 }
 
-/// docs/hsms/security.md states this time.
 #[test]
 #[ignore = "measures time, so .ci/run runs it alone"]
 fn a_login_during_a_flood_takes_at_most_two_seconds() {

@@ -276,7 +276,7 @@ pub fn is_same(path: &str, other: &str) -> bool {
 }
 
 /// Returns the canonical path of the file that a write to `path` would create, as far as that path can be resolved.
-fn place_of_new_file(path: &Path) -> PathBuf {
+pub(crate) fn place_of_new_file(path: &Path) -> PathBuf {
     let target = standard_stream::resolve_links(path).and_then(path::absolute);
     access_log::canonical(target.as_deref().unwrap_or(path))
 }
@@ -413,7 +413,7 @@ fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf
     let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
     let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
-    if !staged.is_stream() {
+    if path != named && !staged.is_stream() {
         rehearsal::note_written(named);
     }
     Ok((path, staged))

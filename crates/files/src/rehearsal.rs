@@ -17,7 +17,8 @@ use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 
-use crate::limit;
+use crate::access_log::canonical;
+use crate::{layout, limit};
 
 /// The environment variable that gives child processes the rehearsal's directory.
 pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
@@ -27,6 +28,8 @@ const ROUTES: &str = "routes.json";
 
 /// The file in that directory that lists the files which the tools have written, each followed by a zero byte.
 const WRITTEN: &str = "written";
+
+const REFUSAL: &str = "a rehearsal changes no lasting cluster; do this outside `--rehearse`";
 
 /// The directory of the rehearsal that this program has started itself.
 static ENTERED: OnceLock<PathBuf> = OnceLock::new();
@@ -74,27 +77,41 @@ pub fn routes() -> Option<Vec<Route>> {
     Some(serde_json::from_slice(&json).unwrap_or_default())
 }
 
-/// Returns the directory of the copy that stands for an HSM's directory, if that HSM is being rehearsed.
-#[must_use]
-pub fn copy_of(hsm: &Path) -> Option<PathBuf> {
-    let routes = routes()?;
-    let hsm = hsm.canonicalize().ok()?;
-    routes.into_iter().find(|route| route.original == hsm).map(|route| route.copy)
+/// Returns the directory whose HSM answers for the directory `hsm`: in a rehearsal the copy, and otherwise `hsm`
+/// itself.
+///
+/// # Errors
+///
+/// In a rehearsal, fails for a lasting HSM that has no copy.
+pub fn stand_in_for(hsm: &Path) -> io::Result<PathBuf> {
+    let Some(routes) = routes() else { return Ok(hsm.to_owned()) };
+    let resolved = hsm.canonicalize().ok();
+    match routes.into_iter().find(|route| Some(&route.original) == resolved.as_ref()) {
+        Some(route) => Ok(route.copy),
+        None => refuse_lasting(hsm).map(|()| hsm.to_owned()),
+    }
 }
 
-/// Fails for the directory of an original HSM, or of its cluster. Call this before changing such a directory.
+/// In a rehearsal, fails for every directory but its own. Call this before you create, start or change a lasting HSM.
 ///
 /// # Errors
 ///
 /// The error says why.
-pub fn refuse_original(directory: &Path) -> io::Result<()> {
-    let (Some(routes), Ok(directory)) = (routes(), directory.canonicalize()) else { return Ok(()) };
-    if routes.iter().any(|route| route.original == directory || route.original.parent() == Some(&directory)) {
-        return Err(io::Error::other(
-            "a rehearsal does not change the real cluster; do this outside `--rehearse`",
-        ));
-    }
-    Ok(())
+pub fn refuse_lasting(path: &Path) -> io::Result<()> {
+    let is_outside = |own: PathBuf| !canonical(path).starts_with(own);
+    if directory().is_some_and(is_outside) { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
+}
+
+/// Fails for a file in the directory of an original HSM or of its cluster, such as a configuration file.
+pub(crate) fn refuse_file_of_original(file: &Path) -> io::Result<()> {
+    let Some(routes) = routes() else { return Ok(()) };
+    let directory = canonical(crate::parent_directory(file));
+    // The directory of a single HSM may lie anywhere, so its parent is not always a cluster's directory.
+    let is_member =
+        |hsm: &Path| hsm.file_name().and_then(OsStr::to_str).and_then(layout::member_number).is_some();
+    let is_cluster_of = |hsm: &Path| is_member(hsm) && hsm.parent() == Some(&directory);
+    let is_of_original = routes.iter().any(|it| it.original == directory || is_cluster_of(&it.original));
+    if is_of_original { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
 }
 
 /// Returns the files that the tools have written during the rehearsal in this directory, in their order.
@@ -117,7 +134,9 @@ pub fn note_written(file: &Path) {
     let _ = list.and_then(|mut list| list.write_all(&[file.as_os_str().as_bytes(), &[0]].concat()));
 }
 
-fn directory() -> Option<PathBuf> {
+/// Returns the directory of the rehearsal in which this program takes part.
+#[must_use]
+pub fn directory() -> Option<PathBuf> {
     ENTERED.get().cloned().or_else(|| env::var_os(VARIABLE).filter(|it| !it.is_empty()).map(PathBuf::from))
 }
 

@@ -101,6 +101,7 @@ impl StagedFile {
     /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` applies only if the file does not
     /// exist yet and `readers` is [`Readers::Everybody`].
     pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers, mode: u32) -> io::Result<Self> {
+        crate::rehearsal::refuse_file_of_original(&target)?;
         let method = match fs::symlink_metadata(&target) {
             _ if let Some(descriptor) = standard_stream::output_named_by(&target) => {
                 Method::Descriptor(descriptor)
@@ -151,6 +152,10 @@ impl StagedFile {
     ///
     /// Fails if the file cannot be written.
     pub fn commit(self) -> io::Result<()> {
+        // The report of a program's own rehearsal lists only what it has kept from being written.
+        if !self.is_stream() && crate::rehearsal::entered().is_none() {
+            crate::rehearsal::note_written(&self.target);
+        }
         let Self { target, content, readers, method } = self;
         match method {
             // Loses nothing: the caller has staged this content in order to replace the target.

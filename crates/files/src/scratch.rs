@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::path::{self, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use rustix::fs::{Access, access};
@@ -202,7 +202,7 @@ fn stand_in_if_written(path: &Path) -> PathBuf {
 /// Returns the path of a file's stand-in. Its name is a hash, so that no `..` or link leads out of `directory`.
 fn stand_in(directory: &Path, path: &Path) -> PathBuf {
     let mut hasher = DefaultHasher::new();
-    path::absolute(path).ok().hash(&mut hasher);
+    crate::place_of_new_file(path).hash(&mut hasher);
     directory.join(hasher.finish().to_string())
 }
 
@@ -211,6 +211,7 @@ fn is_writable_file(path: &Path) -> bool {
     match fs::metadata(path) {
         _ if is_descriptor_path(path) || leads_to_stdout(path) => false,
         Ok(metadata) => metadata.is_file() && access(path, Access::WRITE_OK).is_ok() && !is_store(path),
+        Err(_) if path.as_os_str().as_encoded_bytes().ends_with(b"/") => false,
         Err(_) => parent_directory(path).is_dir() && access(parent_directory(path), Access::WRITE_OK).is_ok(),
     }
 }

@@ -11,7 +11,7 @@ use super::{Accepted, Context, CopiedKey, Decide, Hsm, Key, Material, RuleResult
 use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
-use protocol::key::{FindHeldKeys, KeyHandle};
+use protocol::key::{FindHeldKeys, KeyClass, KeyHandle};
 use protocol::key_summary::{FindLabelled, KeySummaries, KeySummary, SummarizeKeys};
 use protocol::message::Terms;
 use protocol::search::{KeyRef, SearchKeys};
@@ -81,6 +81,7 @@ impl Hsm {
             identity: self.identity_of(handle, key),
             class: key.attributes.class,
             key_type: key.attributes.key_type,
+            pair: key.attributes.kcv.filter(|_| key.attributes.class != KeyClass::Secret),
             label: key.attributes.label.clone(),
             owner: key.owner,
             shared_with: key.shared_with.iter().copied().collect(),

@@ -55,6 +55,8 @@ pub struct KeySummary {
     pub class: KeyClass,
     /// The key's type.
     pub key_type: KeyType,
+    /// For a public or private key, the check value that both keys of its pair have.
+    pub pair: Option<[u8; 3]>,
     /// The label, which the owner chose and which is therefore untrusted text.
     pub label: String,
     /// The owner's ID on the responding HSM.

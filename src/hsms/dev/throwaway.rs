@@ -22,12 +22,14 @@ use protocol::device::Member;
 /// The HSMs of a clone are named 127.0.2.1, 127.0.2.2 and so on.
 const CLONE_NET: Ipv4Addr = Ipv4Addr::new(127, 0, 2, 0);
 
-/// The start of the name of each temporary directory. Programs up to version 1.12.0 recognize such a directory by it.
+/// The start of the name of each temporary directory.
 const PREFIX: &str = "cloudhsm-dev-";
 
 /// Creates a directory for a throw-away cluster.
 pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
-    tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
+    // A rehearsal lets its programs reach no HSM outside its own directory.
+    let parent = files::rehearsal::directory().unwrap_or_else(std::env::temp_dir);
+    tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent).map_err(DevError::Temporary)
 }
 
 /// If a cluster is temporary, returns the directory that holds the cluster's own directory.

@@ -61,12 +61,15 @@ pub(super) struct Hsms {
     guard: Guard,
     /// What all files so far have left in effect on a lasting cluster.
     standing_faults: Mutex<StandingFaults>,
-    rehearsal: Option<Rehearsal>,
 }
 
-impl Drop for Hsms {
+/// Prints the report of `--rehearse` when it is dropped. [`Hsms`] cannot do that, because a worker may outlive its
+/// command.
+pub(super) struct RehearsalEnd(Option<Rehearsal>);
+
+impl Drop for RehearsalEnd {
     fn drop(&mut self) {
-        end_rehearsal(self.rehearsal.as_ref(), ui::Output::Text);
+        end_rehearsal(self.0.as_ref(), ui::Output::Text);
     }
 }
 
@@ -83,7 +86,7 @@ const MAX_PLAYS: usize = 4;
 
 impl HsmArguments {
     /// Reads the files that the arguments name.
-    pub(super) fn load(&self, mode: CheckMode) -> Result<Hsms, ProgramError> {
+    pub(super) fn load(&self, mode: CheckMode) -> Result<(Hsms, RehearsalEnd), ProgramError> {
         let mut configs = self.config.clone();
         let mut rehearsal = self.rehearsal.start(&mut configs)?;
         let source = match ConfigFiles::load(&configs, None)? {
@@ -98,14 +101,14 @@ impl HsmArguments {
                 Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)
             }
         };
-        Ok(Hsms {
+        let hsms = Hsms {
             source,
             arguments: with_env(PROGRAM, self.session),
             mode,
             guard: Guard::default(),
             standing_faults: Mutex::default(),
-            rehearsal,
-        })
+        };
+        Ok((hsms, RehearsalEnd(rehearsal)))
     }
 
     /// Returns a note if the file's test cluster has another size than `--dev N` asks for. Without the note, a user

@@ -92,7 +92,7 @@ impl RecordArguments {
         transcript::refuse_conflicts(&file.saved.text).map_err(invalid)?;
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
 
-        let hsms = self.hsms.load(if self.accept_failures {
+        let (hsms, _rehearsal) = self.hsms.load(if self.accept_failures {
             CheckMode::AcceptFailures
         } else {
             CheckMode::Update

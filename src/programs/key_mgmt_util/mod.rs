@@ -220,7 +220,8 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     // Connecting takes time, and anything that is typed before the console is open is echoed twice. So the console is
     // opened first.
     let history = arguments.terminal.history(PROGRAM);
-    let language = Tool::Kmu.language(&CompletionData::default());
+    let completion = CompletionData::default();
+    let language = Tool::Kmu.language(&completion);
     let mode = arguments.terminal.terminal;
     let console = match source.lines()? {
         _ if matches!(source, Source::Single(_)) => ui::open_for_command(language, &interrupt, mode),
@@ -249,7 +250,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         config: config.map(|named| console_config.as_ref().map_or(named, |(used, _)| used)),
         script_directory: source.directory(),
         carry_over: ui::CarryOver::default(),
-        completion: CompletionData::default(),
+        completion,
         handover: None,
     };
 

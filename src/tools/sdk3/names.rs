@@ -46,6 +46,7 @@ impl Typed<'_> {
         {
             let half = self.half(argument);
             let replacement = session.watched(async |cluster| match argument.kind {
+                Kind::Handle if self.command == "findAllKeys" => handles_of(cluster, servers, word).await,
                 Kind::Handle => {
                     handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string())
                 }
@@ -88,37 +89,78 @@ fn needs_lookup(argument: &Argument, word: &str, users: bool) -> bool {
     (argument.kind == Kind::Handle || (users && argument.kind == Kind::UserIds)) && is_label(word)
 }
 
+/// Returns a list such as `6-9,payments` with handles only. A label stands for all of its keys there.
+async fn handles_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, String> {
+    let mut items = Vec::new();
+    for item in list.split(',') {
+        if is_label(item) {
+            items.extend(labelled(cluster, servers, item).await?.iter().map(|key| key.handle.to_string()));
+        } else {
+            items.push(item.to_owned());
+        }
+    }
+    Ok(items.join(","))
+}
+
 async fn handle_of(
     cluster: &mut Cluster,
     servers: &[usize],
     label: &str,
     half: Option<KeyClass>,
 ) -> Result<KeyHandle, String> {
-    let quoted = format!("{:?}", shown(label));
-    let lists = ask(cluster, servers, FindLabelled { label: label.to_owned() }).await;
-    let lists = lists.map_err(|cause| format!("the label {quoted} cannot be looked up: {cause}"))?;
-    let by_identity = lists.into_iter().flatten().map(|key| ((key.handle, key.identity), key));
-    let keys = Vec::from_iter(BTreeMap::from_iter(by_identity).into_values());
-
+    let keys = labelled(cluster, servers, label).await?;
     let of_class = |class| keys.iter().find(|key| key.class == class);
-    let pair = of_class(KeyClass::Public).zip(of_class(KeyClass::Private)).filter(|_| keys.len() == 2);
+    let halves = of_class(KeyClass::Public).zip(of_class(KeyClass::Private));
+    let pair = halves.filter(|(public, private)| keys.len() == 2 && public.pair == private.pair);
     match (keys.as_slice(), pair, half.and_then(of_class)) {
-        ([], ..) => {
-            let suggestion = near_label(cluster, servers, label).await;
-            let suggestion = suggestion.map(|near| format!("; did you mean {:?}?", shown(&near)));
-            Err(format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default()))
-        }
         ([key], ..) | (_, Some(_), Some(key)) => Ok(key.handle),
         (_, Some((public, private)), None) => Err(format!(
-            "{quoted} is a pair: the public key {} and the private key {}; give the handle",
-            public.handle, private.handle
+            "{:?} is a pair: the public key {} and the private key {}; give the handle",
+            shown(label),
+            public.handle,
+            private.handle
         )),
         (several, None, _) => Err(format!(
-            "{quoted} is the label of {} keys: {}; give the handle",
+            "{:?} is the label of {} keys: {}; give the handle",
+            shown(label),
             several.len(),
             handles(several)
         )),
     }
+}
+
+/// Returns the different keys that have a label on these servers. Fails if there is none.
+async fn labelled(cluster: &mut Cluster, servers: &[usize], label: &str) -> Result<Vec<KeySummary>, String> {
+    let quoted = format!("{:?}", shown(label));
+    let lists = ask(cluster, servers, FindLabelled { label: label.to_owned() }).await;
+    let lists = lists.map_err(|cause| format!("the label {quoted} cannot be looked up: {cause}"))?;
+    let by_identity = lists.iter().flatten().map(|key| ((key.handle, key.identity), key.clone()));
+    let keys = Vec::from_iter(BTreeMap::from_iter(by_identity).into_values());
+
+    if keys.is_empty() {
+        let suggestion = near_label(cluster, servers, label).await;
+        let suggestion = suggestion.map(|near| format!("; did you mean {:?}?", shown(&near)));
+        return Err(format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default()));
+    }
+    // The command sends the handle also to a server that lacks the label, where it must not reach another key.
+    if keys.len() <= 2 && lists.iter().any(|list| list.len() < keys.len()) {
+        for key in &keys {
+            if has_other_key_at(cluster, servers, key).await {
+                let handle = key.handle;
+                return Err(format!(
+                    "{quoted} is key {handle}, but that is another key on some servers; select a server"
+                ));
+            }
+        }
+    }
+    Ok(keys)
+}
+
+async fn has_other_key_at(cluster: &mut Cluster, servers: &[usize], key: &KeySummary) -> bool {
+    let from_handle = SummarizeKeys { after: key.handle.0.checked_sub(1).map(KeyHandle) };
+    let pages = ask(cluster, servers, from_handle).await.unwrap_or_default();
+    let mut firsts = pages.iter().filter_map(|page| page.keys.first());
+    firsts.any(|first| first.handle == key.handle && first.identity != key.identity)
 }
 
 fn handles(keys: &[KeySummary]) -> String {

@@ -84,6 +84,38 @@ fn a_command_takes_its_half_of_a_pair_but_a_deletion_does_not_guess() {
 }
 
 #[test]
+fn the_halves_of_two_pairs_are_no_pair() {
+    let cluster = Cluster::populated(1);
+    for command in
+        ["genECCKeyPair -i 2 -l pair", "genECCKeyPair -i 2 -l pair", "deleteKey -k 7", "deleteKey -k 10"]
+    {
+        keys(&cluster, "alice", command).with_code(0);
+    }
+
+    let log = keys(&cluster, "alice", "exportPubKey -k pair -out public.pem").with_code(1).stderr;
+
+    assert!(log.contains("\"pair\" is the label of 2 keys: 8, 9"), "{log}");
+    let listed = console(&cluster, "CO admin", "findAllKeys 0 0 -k pair,6").with_code(0).stdout;
+    assert!(listed.contains("Number of keys found 3"), "{listed}");
+}
+
+#[test]
+fn a_label_does_not_lead_to_another_key_on_a_server_that_lacks_it() {
+    let [one, other] = [1, 1].map(Cluster::populated);
+    console(&other, "CU alice", "setAttribute 6 3 salaries").with_code(0);
+    let line = format!(
+        "cloudhsm_mgmt_util cluster '{}' -c 'loginHSM CU alice password1' -c 'getAttribute first 3'",
+        other.config().display()
+    );
+
+    let exited = beside(&one, &line).with_code(1);
+
+    assert!(
+        exited.stderr.contains("is key 6, but that is another key") && !exited.stdout.contains("salaries")
+    );
+}
+
+#[test]
 fn a_label_of_different_keys_on_two_servers_is_refused() {
     let cluster = Cluster::populated(2);
     (0..2).for_each(|node| change_keys_on(&cluster, node, "genSymKey -t 31 -s 32 -l twin"));

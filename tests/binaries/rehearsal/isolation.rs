@@ -26,6 +26,8 @@ const HARM: &str = r#"
     hsmd cluster remove-member cluster 1
     echo no | hsmd zeroize cluster/hsm0
     cloudhsm_mgmt_util --dev 2 --dev-dir cluster -c listUsers
+    configure -a 127.0.0.1 --cmu-config "$CLOUDHSM_CONSOLE_CONFIG"
+    hsmd cluster clone cluster cluster/west
     true"#;
 
 #[test]
@@ -57,6 +59,33 @@ fn another_cluster_is_out_of_reach_too() {
 
     assert!(exited.code != Some(0) && exited.stderr.contains("rehearsal"), "{}", exited.stderr);
     assert_eq!(feed(&other, AUDIT, "").stdout, before);
+}
+
+#[test]
+fn a_rehearsal_on_a_backup_controls_and_starts_no_lasting_hsm() {
+    let mut cluster = Cluster::populated(1);
+    feed(&cluster, "hsmd backup cluster saved", "").with_code(0);
+    let assert_refused = |cluster: &Cluster, command: &str| {
+        let exited = feed(cluster, &format!("hsmd exec --rehearse saved -- {command}"), "");
+        assert!(
+            exited.code != Some(0) && exited.stderr.contains("changes no lasting cluster"),
+            "{}",
+            exited.stderr
+        );
+    };
+
+    assert_refused(&cluster, "hsmd stop cluster");
+    assert_refused(&cluster, "hsmd fault cluster 'server 0 lacks key 6'");
+    cluster.play("listUsers\n").with_code(0);
+    cluster.stop(0);
+    let before = feed(&cluster, CHECKSUMS, "").stdout;
+    assert_refused(&cluster, "hsmd start cluster");
+    assert_refused(&cluster, "hsmd unlock cluster CU alice");
+    assert_refused(&cluster, "cloudhsm_mgmt_util --dev-dir cluster -c listUsers");
+    assert_eq!(feed(&cluster, CHECKSUMS, "").stdout, before);
+
+    let test_cluster = "cloudhsm_mgmt_util --dev 2 -c '#! server 1 restarts' -c listUsers";
+    feed(&cluster, &format!("hsmd exec --rehearse saved -- {test_cluster}"), "").with_code(0);
 }
 
 #[test]

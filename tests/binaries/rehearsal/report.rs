@@ -78,12 +78,13 @@ fn files_go_to_a_scratch_directory_but_fail_where_the_real_ones_would() {
     let cluster = Cluster::populated(1);
     let script = format!(
         "{KMU_ALICE}genSymKey -t 31 -s 32 -l kek\nwrapKey -k first -w kek -out first.bin\n\
-         unWrapKey -f first.bin -w kek\nwrapKey -k first -w kek -out missing/first.bin\n"
+         unWrapKey -f tmp/../first.bin -w kek\nwrapKey -k first -w kek -out missing/first.bin\n\
+         wrapKey -k first -w kek -out missing/\n"
     );
 
     let rehearsed = feed(&cluster, "key_mgmt_util cluster --rehearse", &script);
 
-    assert!(rehearsed.stderr.contains("1 of 5 commands failed, first at stdin:5"), "{}", rehearsed.stderr);
+    assert!(rehearsed.stderr.contains("2 of 6 commands failed, first at stdin:5"), "{}", rehearsed.stderr);
     let listed = changes(&rehearsed.stderr);
     assert!(matches!(listed[2..], ["It would write these files:", file] if file.ends_with("/first.bin")));
     assert!(!cluster.path("../first.bin").exists());
@@ -95,14 +96,16 @@ fn under_exec_the_files_are_really_written_and_listed() {
     let cluster = Cluster::populated(1);
     let script =
         "key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p password1 extractMaskedObject -o 6 -out masked
-        hsmd backup cluster saved; hsmd cluster clone cluster west";
+        hsmd backup cluster saved; hsmd check-backup saved; hsmd cluster bundle cluster bundle";
 
     let log =
         feed(&cluster, &format!("hsmd exec --rehearse cluster -- sh -ec '{script}'"), "").with_code(0).stderr;
 
     let names: Vec<_> = changes(&log)[1..].iter().map(|path| path.rsplit('/').next().unwrap()).collect();
-    assert_eq!(names, ["masked", "saved.key", "saved", "west"]);
-    assert!(names.iter().all(|name| cluster.path("..").join(name).exists()));
+    assert_eq!(names[..4], ["masked", "saved.key", "saved", "customerCA.crt"]);
+    assert!(names[..3].iter().all(|name| cluster.path("..").join(name).exists()));
+    let refusal = feed(&cluster, "hsmd restore restored saved", "").with_code(1).stderr;
+    assert!(refusal.contains("saved: made in a rehearsal"), "{refusal}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::{Case, KMU};
 /// In a script, `@CMU` and `@KMU` are calls with a login, whose password is `hunter2secret`.
 const MARKED: [(&str, usize, &str); 43] = [
     ("set -e\n@KMU findSingleKey -k $NEW\n@KMU deleteKey -k $OLD", 2, "it fails if the key is missing"),
-    ("@CMU\nshareKey 6 bob 1\ny\nEOF", 3, ""),
+    ("@CMU\nshareKey 6 $WHO 1\ny\nEOF", 3, ""),
     ("$ sudo configure -a 10.0.0.1\naws-cloudhsm>listUsers", 1, "may change which cluster"),
     (
         "spawn cloudhsm_mgmt_util\nsend \"createUser CU a hunter2secret\\ry\\r\"\nexpect \"createUser success\"\n\

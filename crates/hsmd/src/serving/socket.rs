@@ -193,8 +193,7 @@ fn version_mismatch() -> io::Error {
 
 /// Connects to the socket, or in a rehearsal to that of the HSM's copy. Returns `None` if no process is listening.
 fn connect(directory: &Path) -> io::Result<Option<net::UnixStream>> {
-    let copy = files::rehearsal::copy_of(directory);
-    match with_socket_path(copy.as_deref().unwrap_or(directory), net::UnixStream::connect) {
+    match with_socket_path(&files::rehearsal::stand_in_for(directory)?, net::UnixStream::connect) {
         Ok(stream) => Ok(Some(stream)),
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => {
             Ok(None)

@@ -61,6 +61,9 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
         None => WriteError::Unwritable(dir.to_owned(), error),
     };
 
+    if durability == Durability::Durable {
+        files::rehearsal::refuse_lasting(dir).map_err(unwritable)?;
+    }
     let parent = parent(dir);
     fs::create_dir_all(parent).map_err(unwritable)?;
     // The new directory may replace an empty directory, but nothing else.
@@ -88,9 +91,6 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     renamed.map_err(unwritable)?;
     // The directory was renamed, so there is nothing to clean up.
     let _ = staging.keep();
-    if matches!(durability, Durability::Durable) {
-        files::rehearsal::note_written(dir);
-    }
 
     if let Some(empty) = &replaced {
         empty.warn_of_replacement(&destination);

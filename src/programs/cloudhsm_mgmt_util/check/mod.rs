@@ -181,8 +181,8 @@ impl CheckArguments {
             junit::supersede(path, &cases);
         }
 
-        let hsms = match arguments.hsms.load(arguments.mode()) {
-            Ok(hsms) => Arc::new(hsms),
+        let (hsms, _rehearsal) = match arguments.hsms.load(arguments.mode()) {
+            Ok((hsms, rehearsal)) => (Arc::new(hsms), rehearsal),
             Err(error) => {
                 for case in &mut cases {
                     case.end_command(Verdict::Invalid, vec![Finding::unusable(&error)]);

@@ -52,6 +52,7 @@ const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "k
 /// Parses a comma-separated list of handles and handle ranges, such as `6-9,131078`.
 fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
     let word = args.word(argument)?;
+    // The command is parsed again once its labels have been looked up.
     if is_label(word) {
         return Ok(Handles::from_iter([args.handle(argument).map(|handle| handle..=handle)?]));
     }

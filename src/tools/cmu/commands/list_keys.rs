@@ -134,7 +134,7 @@ impl KeyTable {
         let names: HashMap<u32, &str> = users.iter().map(|user| (user.id.0, user.name.as_str())).collect();
         let name_of =
             |id: UserId| names.get(&id.0).map_or_else(|| id.to_string(), |name| name.to_ascii_lowercase());
-        for KeySummary { handle, identity, class, key_type, label, owner, shared_with } in
+        for KeySummary { handle, identity, class, key_type, label, owner, shared_with, pair: _ } in
             pages.into_iter().flat_map(|page| page.keys)
         {
             let shared_with = shared_with.into_iter().map(name_of).collect();

@@ -75,6 +75,8 @@ pub enum BackupError {
     NotABackup(PathBuf),
     #[error("{}: a newer hsmd made this backup; use that one, or a newer one", .0.display())]
     Newer(PathBuf),
+    #[error("{}: made in a rehearsal, so it has a copy's state, not the real HSM's; use another backup", .0.display())]
+    Rehearsed(PathBuf),
     #[error("{}: the backup is damaged, or {} is not its key", backup.display(), key.display())]
     Sealed { backup: PathBuf, key: PathBuf },
     #[error("{}: the keys in the backup cannot be decrypted", .0.display())]
@@ -116,6 +118,9 @@ impl BackupDefect {
 
 /// The magic bytes of a backup. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMBAK2";
+
+/// Stands in place of [`MAGIC`] in a backup of a rehearsal's copy, which must never be taken for one of the real HSM.
+const REHEARSED: &[u8; 8] = b"CHSMBAKR";
 
 /// The files that a clone shares with its source.
 pub(super) const SHARED: [&str; 4] = [KEY, CERTIFICATE, CA, FAMILY];
@@ -174,9 +179,10 @@ impl Backup {
         }
         let secret = read_or_create_key(key)?;
         let plaintext = self.encode().ok_or(CryptoError)?;
-        let sealed = vault::seal_with(&secret, MAGIC, &plaintext)?;
+        let magic = if files::rehearsal::is_active() { REHEARSED } else { MAGIC };
+        let sealed = vault::seal_with(&secret, magic, &plaintext)?;
         // If this write fails, keep even a new key file: another process may just have made a backup with it.
-        Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
+        Ok(write_new(backup, &[magic.as_slice(), &sealed].concat())?)
     }
 
     /// Reads a backup, and [verifies](Self::verify) that it can be restored, but accepts invalid certificates. The
@@ -192,7 +198,8 @@ impl Backup {
         let with_path = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
         let (magic, sealed) = file.split_first_chunk().ok_or_else(|| with_path(BackupError::NotABackup))?;
         let decode = match magic {
-            MAGIC => Self::decode,
+            REHEARSED if !files::rehearsal::is_active() => return Err(with_path(BackupError::Rehearsed)),
+            MAGIC | REHEARSED => Self::decode,
             earlier::MAGIC => earlier::decode,
             _ => return Err(with_path(BackupError::Newer)),
         };
