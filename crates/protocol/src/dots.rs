@@ -99,7 +99,7 @@ impl Dots {
     }
 }
 
-/// Keeps each actor's greatest entry, and of those the [`MAX_ACTORS`] greatest, in descending order.
+/// Keeps each actor's greatest entry, and of those the `MAX_ACTORS` greatest, in descending order.
 impl From<Vec<Entry>> for Dots {
     fn from(mut entries: Vec<Entry>) -> Self {
         if entries.len() > 1 {
