@@ -289,10 +289,10 @@ mod tests {
         for word in ["x", "-1", "+1", "4294967296"] {
             assert_eq!(in_order(word).number::<u32>(&KEY).err(), invalid(word, "a number"), "{word}");
         }
-        assert_eq!(in_order("7 -u 3,x").users(&USERS).err(), invalid("x", "a number"));
+        assert_eq!(in_order("7 -u 3,-4").users(&USERS).err(), invalid("-4", "a number"));
         assert_eq!(in_order("2").boolean(&KEY).err(), invalid("2", "0 or 1"));
         let missing = Err(UsageError::MissingFlag { what: "User ids", flag: "-u" });
-        assert_eq!(by_flag("-o x -u 3,x").unwrap().users(&USERS), missing);
+        assert_eq!(by_flag("-o x -u 3,-4").unwrap().users(&USERS), missing);
         assert_eq!(by_flag("-o x -u").map(|_| ()).err(), missing.err());
     }
 
