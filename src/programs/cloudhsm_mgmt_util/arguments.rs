@@ -314,7 +314,7 @@ fn correct_tip(error: &mut clap::Error) {
         Some("--config") => usage::DROP_CONFIG_OPTION,
         Some("-q") => "to print only results, use --quiet",
         Some("-v" | "--verbose") => "to log connections and requests, set RUST_LOG=debug",
-        Some("-n" | "--dry-run" | "--check") => "to check a script without running it, use --syntax-check",
+        Some("-n" | "--check") => "to check a script without running it, use --syntax-check",
         _ => return usage::remove_value_tip(error),
     };
     usage::replace_tip(error, tip);

@@ -33,7 +33,7 @@ fn the_example_scripts_pass() {
 
 #[test]
 fn every_fault_has_the_message_of_a_real_run() {
-    let script = "lstUsers canary\nloginHSM admin canary12\ngetKeyInfo x\ncreateUser cu bob canary12\ny\n\
+    let script = "lstUsers canary\nloginHSM admin canary12\ngetKeyInfo -6\ncreateUser cu bob canary12\ny\n\
         createUser CU b-b -hpswd\ncanary12\ncanary12\ny\nchangePswd CU bob short\ndeleteUser AU app_user\n\
         createUser CU bob -hpswd\ncanary12\ncanary13\nloginHSM CO admin -hpswd\nsyncKey 6 1\nexit\nserver 0\n\
         compareHSM\nexit\nhelp nonsense\n\0\nsetMValue 3 2\n";

@@ -267,7 +267,7 @@ fn generated(program: fn(&[&str]) -> Command, kind: &str) -> String {
 
 /// Removes the font escapes from a manual page.
 fn plain(page: &str) -> String {
-    let page = page.replace("\\-", "-").replace("\\*(Aq", "'");
+    let page = page.replace("\\-", "-").replace("\\*(Aq", "'").replace("\\\\", "\\");
     ["\\fB", "\\fI", "\\fR"].iter().fold(page, |page, font| page.replace(font, ""))
 }
 

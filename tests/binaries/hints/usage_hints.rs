@@ -39,7 +39,7 @@ fn a_newcomer_generates_a_key_without_losing_the_cluster() {
 #[test]
 fn no_tip_turns_an_unknown_option_into_a_file() {
     let error = |option| run(&mut console(&[option, "-c", "listUsers"]), "").with_code(2).stderr;
-    for option in ["--dry-run", "--check", "-n"] {
+    for option in ["--check", "-n"] {
         run(&mut console(&[between(&error(option), ", use ", "\n"), "-c", "listUsers"]), "").with_code(0);
     }
     for option in ["--frobnicate", "--frobnicate=1", "-z"] {
