@@ -41,7 +41,7 @@ struct Shared {
 }
 
 /// What tells one state of a file from another. The length betrays a copy that has not been completed yet.
-#[derive(Debug, PartialEq)]
+#[derive(Debug)]
 struct Outline {
     length: u64,
     /// The header, padded with zeros.
@@ -53,6 +53,17 @@ impl Outline {
         let mut header = [0; HEADER_SIZE];
         file.read_at(&mut header, 0)?;
         Ok(Self { length: file.metadata()?.len(), header })
+    }
+
+    /// Returns whether the file differs from this outline.
+    ///
+    /// The length is tested by reading across the expected end. After a `stat`, Linux gives the next write a new
+    /// timestamp, and syncing that makes a commit a fifth slower.
+    fn differs_from(&self, file: &File) -> io::Result<bool> {
+        let mut header = [0; HEADER_SIZE];
+        file.read_at(&mut header, 0)?;
+        let bytes_at_end = file.read_at(&mut [0; 2], self.length.saturating_sub(1))?;
+        Ok(header != self.header || bytes_at_end != usize::from(self.length > 0))
     }
 
     fn write(&mut self, offset: u64, data: &[u8]) {
@@ -98,7 +109,7 @@ impl StoreFile {
     fn unless_overwritten(&self) -> io::Result<MutexGuard<'_, Option<Outline>>> {
         let mut expected = self.0.expected.lock().unwrap_or_else(PoisonError::into_inner);
         if self.is_watched() {
-            expected.take_if(|expected| Outline::of(&self.0.file).is_ok_and(|found| found != *expected));
+            expected.take_if(|expected| expected.differs_from(&self.0.file).unwrap_or(false));
         }
         if expected.is_some() { Ok(expected) } else { Err(lost()) }
     }
@@ -187,6 +198,21 @@ mod tests {
         let _copy_of_descriptor = store.file();
         drop(store);
         assert!(open().try_lock().is_ok());
+    }
+
+    #[test]
+    fn a_file_with_the_same_header_but_another_length_is_lost() {
+        for change in [-1, 0, 1] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            fs::write(&file, [7; 1000]).unwrap();
+            let watched =
+                super::StoreFile::new(file.reopen().unwrap(), file.path(), super::Durability::Durable)
+                    .unwrap();
+
+            file.as_file().set_len(1000_u64.strict_add_signed(change)).unwrap();
+
+            assert_eq!(watched.is_lost(), change != 0, "{change}");
+        }
     }
 
     #[test]
