@@ -172,14 +172,16 @@ fn test_directory() -> Option<PathBuf> {
     Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()
 }
 
-/// Returns the policy for writing files, which depends on `CLOUDHSM_CLUSTER_DIR`.
+/// Returns the policy for writing files, which depends on the variables of `hsmd exec`.
 ///
 /// Under `hsmd exec`, the cluster's keys end with the run, so a key file that is older than the cluster is copied before
 /// a command overwrites it. Any configuration may lead to that cluster, so the policy does not depend on the file.
 pub(super) fn protection_from_env() -> Protection {
     let directory = test_directory();
     let temporary = directory.as_deref().and_then(temporary_parent);
-    temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default()
+    Protection::within_rehearsal()
+        .or_else(|| temporary.map(Protection::keeping_keys_as_old_as))
+        .unwrap_or_default()
 }
 
 /// Protects the key files that exist now. The timestamp of a kept cluster's directory would not do, because the user

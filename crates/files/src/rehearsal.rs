@@ -24,7 +24,7 @@ use crate::{layout, limit};
 pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
 
 /// The file in that directory that lists the [`Route`]s.
-const ROUTES: &str = "routes.json";
+pub(crate) const ROUTES: &str = "routes.json";
 
 /// The file in that directory that lists the files which the tools have written, each followed by a zero byte.
 const WRITTEN: &str = "written";
@@ -102,16 +102,16 @@ pub fn refuse_lasting(path: &Path) -> io::Result<()> {
     if directory().is_some_and(is_outside) { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
 }
 
-/// Fails for a file in the directory of an original HSM or of its cluster, such as a configuration file.
-pub(crate) fn refuse_file_of_original(file: &Path) -> io::Result<()> {
-    let Some(routes) = routes() else { return Ok(()) };
-    let directory = canonical(crate::parent_directory(file));
-    // The directory of a single HSM may lie anywhere, so its parent is not always a cluster's directory.
-    let is_member =
-        |hsm: &Path| hsm.file_name().and_then(OsStr::to_str).and_then(layout::member_number).is_some();
-    let is_cluster_of = |hsm: &Path| is_member(hsm) && hsm.parent() == Some(&directory);
-    let is_of_original = routes.iter().any(|it| it.original == directory || is_cluster_of(&it.original));
-    if is_of_original { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
+/// Like [`refuse_lasting`], for a file that lies in the directory of an HSM or of a cluster, such as a configuration.
+///
+/// # Errors
+///
+/// The error says why.
+pub fn refuse_file_of_lasting(file: &Path) -> io::Result<()> {
+    let directory = crate::parent_directory(file);
+    let has_hsm =
+        || layout::present_hsm_directories(directory).iter().any(|hsm| hsm.join(layout::SETTINGS).exists());
+    if is_active() && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
 }
 
 /// Returns the files that the tools have written during the rehearsal in this directory, in their order.

@@ -101,7 +101,7 @@ impl StagedFile {
     /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` applies only if the file does not
     /// exist yet and `readers` is [`Readers::Everybody`].
     pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers, mode: u32) -> io::Result<Self> {
-        crate::rehearsal::refuse_file_of_original(&target)?;
+        crate::rehearsal::refuse_file_of_lasting(&target)?;
         let method = match fs::symlink_metadata(&target) {
             _ if let Some(descriptor) = standard_stream::output_named_by(&target) => {
                 Method::Descriptor(descriptor)

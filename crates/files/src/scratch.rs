@@ -78,22 +78,31 @@ impl Protection {
         Self { guards_keys: true, ..Self::overlay(directory) }
     }
 
-    /// Returns a policy that copies a file to another name before replacing it, if the file is a private key in PEM or
-    /// if its new content is a secret.
+    /// Returns the policy for a program that `hsmd exec --rehearse` has started, whose files go where they are named.
+    /// A write fails if it would on a lasting cluster. Otherwise it keeps a key file from before the rehearsal, because
+    /// a key that is imported or exported now ends with the copies.
+    #[must_use]
+    pub fn within_rehearsal() -> Option<Self> {
+        let routes = crate::rehearsal::directory()?.join(crate::rehearsal::ROUTES);
+        Some(Self { guards_keys: true, ..Self::keeping_keys_as_old_as(&routes) })
+    }
+
+    /// Returns a policy that copies a file to another name before replacing it, if the file is a private key or if its
+    /// new content is a secret.
     #[must_use]
     pub fn keeping_keys() -> Self {
         Self::of(Rule::KeepKeys(None))
     }
 
     /// Like [`keeping_keys`](Self::keeping_keys), but only for files that are at least as old as the modification time
-    /// of `directory`. Callers pass a directory that was created at the start of a test run, so the files that the
-    /// test itself has written are not copied.
+    /// of `marker`. Callers pass a path that was created at the start of a test run, so the files that the test
+    /// itself has written are not copied.
     ///
-    /// The time is taken from a directory because the file system's clock is coarser than the program's, so times of
+    /// The time is taken from a path because the file system's clock is coarser than the program's, so times of
     /// the two clocks cannot be compared reliably.
     #[must_use]
-    pub fn keeping_keys_as_old_as(directory: &Path) -> Self {
-        Self::of(Rule::KeepKeys(fs::metadata(directory).and_then(|directory| directory.modified()).ok()))
+    pub fn keeping_keys_as_old_as(marker: &Path) -> Self {
+        Self::of(Rule::KeepKeys(fs::metadata(marker).and_then(|marker| marker.modified()).ok()))
     }
 
     /// Also reads a relative path from `directory`, if neither the scratch directory nor the working directory has it.
@@ -228,7 +237,7 @@ pub fn content_at_risk(path: &Path) -> Option<Zeroizing<Vec<u8>>> {
 }
 
 /// Returns whether the file at `path` must be copied before `new` replaces it, because it may hold a key. That is
-/// assumed if the file is a private key in PEM, or if the new content is a secret.
+/// assumed if the file is a private key, or if the new content is a secret.
 pub(crate) fn must_keep_old_file(path: &Path, new: &StagedFile, readers: Readers) -> bool {
     let Rule::KeepKeys(start) = Protection::current().rule else { return false };
     // An empty file, such as `mktemp` creates, has nothing to lose.
@@ -259,8 +268,13 @@ fn is_written_after(file: &fs::Metadata, start: Option<SystemTime>) -> bool {
 }
 
 fn is_private_key(path: &Path) -> bool {
+    // In DER, each format of an unencrypted private key is a SEQUENCE that begins with the version 0 or 1.
+    let is_der = |content: &[u8]| {
+        let is_version = |bytes: &[u8]| matches!(bytes, [0x02, 0x01, 0 | 1]);
+        content.starts_with(&[0x30]) && content.windows(3).take(5).skip(2).any(is_version)
+    };
     let content = read_regular(path, limit::CONFIG).map(Zeroizing::new);
-    content.is_ok_and(|content| pem_lines(&content).contains("PRIVATE KEY-"))
+    content.is_ok_and(|content| is_der(&content) || pem_lines(&content).contains("PRIVATE KEY-"))
 }
 
 /// Returns the name for the copy of an old file: `key.pem` becomes `key-old.pem`, or `key-old2.pem` with the number 2.

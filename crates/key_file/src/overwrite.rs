@@ -14,6 +14,7 @@ use sec1::EcPrivateKey;
 
 use super::{KeyFileError, PrivateKey, is_private_label, parse_block};
 use files::{AccessError, Readers, content_at_risk, pem_blocks};
+use protocol::attribute::Attributes;
 use protocol::key::KeyType;
 
 /// Writes a file that a command names, as [`files::write`] does.
@@ -24,6 +25,16 @@ use protocol::key::KeyType;
 pub fn write(path: &str, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     check_replaceable(path, content)?;
     files::write(path, content, readers)
+}
+
+/// Checks that a file may get a reference to this key. A session key ends with its session, so its reference must not
+/// replace the key's own file.
+///
+/// # Errors
+///
+/// Fails if the key is a session key, and the file has a private key.
+pub fn check_referable(path: &str, key: &Attributes) -> Result<(), AccessError> {
+    if key.token { Ok(()) } else { check_replaceable(path, &[]) }
 }
 
 /// Checks that a file has no private key other than the one in its new content. A command whose output is never a

@@ -71,6 +71,9 @@ pub(super) fn run(arguments: &BackupArguments) -> Result<(), HsmdError> {
     if is_cluster {
         print(&format!("It is a backup of {}\n", source.directory.display()))?;
     }
+    if files::rehearsal::is_active() {
+        files::report_warning("this backup is valid only in the rehearsal; remove it before the real run");
+    }
     errors.extend(gaps.map(HsmdError::IncompleteBackup));
     let defect_of = |other: Candidate| Some(HsmdError::DefectiveMember(other.directory, other.defect?));
     errors.extend(others.into_iter().filter_map(defect_of));

@@ -222,7 +222,7 @@ pub(super) fn read_error(path: &str, reason: &dyn std::fmt::Display) -> Stop {
     Stop::failed(line(&format!("Failed to read from the file \"{path}\": {reason}")))
 }
 
-fn write_error(path: &str, reason: &dyn std::fmt::Display) -> Stop {
+pub(super) fn write_error(path: &str, reason: &dyn std::fmt::Display) -> Stop {
     Stop::failed(line(&format!("Failed to write to the file \"{path}\": {reason}")))
 }
 

@@ -139,3 +139,30 @@ fn no_output_replaces_another_private_key() {
         [ "$(echo rsa* ec*)" = 'rsa.pem ec.pem' ]"#,
     );
 }
+
+#[test]
+fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
+    on_lasting_cluster(
+        1,
+        r#"kmu genSymKey -t 31 -s 32 -l wrapping
+        openssl pkey -in "$PROJECT/tests/keys/rsa-2048.pem" -out original.pem; cp original.pem key.pem
+        printf '%s\n' 'loginHSM -u CU -s alice -p crypto12' 'importPrivateKey -f key.pem -l tls -w 6' \
+            'getCaviumPrivKey -k tls -out key.pem' > migration
+        sed 's/-w 6/& -sess/' migration > of_session
+        ends 1 'a private key that would be lost' key_mgmt_util prod scriptfile of_session
+        cmp original.pem key.pem
+
+        ends 0 'renamed to key-old.pem' hsmd exec --rehearse prod -- key_mgmt_util prod scriptfile migration
+        cmp original.pem key-old.pem
+
+        # A rehearsal still predicts the refusal for another key, and a test cluster keeps a key in DER, too.
+        kmu genECCKeyPair -i 2 -l pair
+        openssl pkey -in original.pem -outform DER -out original.der; cp original.der key.der
+        reference='singlecmd loginHSM -u CU -s alice -p crypto12 getCaviumPrivKey -k pair -out key.der'
+        ends 1 'a private key that would be lost' hsmd exec --rehearse prod -- key_mgmt_util prod $reference
+        ends 0 'renamed to key-old.der' hsmd exec -- sh -ec '
+            cloudhsm-cli key generate-asymmetric-pair ec --curve secp256r1 --public-label public --private-label pair
+            cloudhsm-cli key generate-file --encoding reference-pem --filter attr.label=pair --path key.der'
+        cmp original.der key-old.der"#,
+    );
+}

@@ -28,6 +28,7 @@ const HARM: &str = r#"
     cloudhsm_mgmt_util --dev 2 --dev-dir cluster -c listUsers
     configure -a 127.0.0.1 --cmu-config "$CLOUDHSM_CONSOLE_CONFIG"
     hsmd cluster clone cluster cluster/west
+    hsmd backup cluster cluster/saved
     true"#;
 
 #[test]
@@ -81,6 +82,7 @@ fn a_rehearsal_on_a_backup_controls_and_starts_no_lasting_hsm() {
     let before = feed(&cluster, CHECKSUMS, "").stdout;
     assert_refused(&cluster, "hsmd start cluster");
     assert_refused(&cluster, "hsmd unlock cluster CU alice");
+    assert_refused(&cluster, "configure -a 127.0.0.9 --cmu-config cluster/cloudhsm_mgmt_util.cfg");
     assert_refused(&cluster, "cloudhsm_mgmt_util --dev-dir cluster -c listUsers");
     assert_eq!(feed(&cluster, CHECKSUMS, "").stdout, before);
 

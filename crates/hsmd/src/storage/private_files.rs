@@ -159,7 +159,7 @@ impl NewFile {
         if path.exists() {
             return Err(WriteError::Exists(path.to_owned()));
         }
-        let file = NamedTempFile::new_in(parent(path)).map_err(unwritable(path))?;
+        let file = empty_beside(path).map_err(unwritable(path))?;
         Ok(Self { path: path.to_owned(), file: BufWriter::new(file) })
     }
 
@@ -221,10 +221,15 @@ pub fn remove(path: &Path) -> Result<(), WriteError> {
 
 /// Writes a temporary file (mode 0600) in the directory of `path`, so that it can be renamed atomically.
 fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
-    let mut file = NamedTempFile::new_in(parent(path))?;
+    let mut file = empty_beside(path)?;
     file.write_all(bytes)?;
     file.as_file().sync_all()?;
     Ok(file)
+}
+
+fn empty_beside(path: &Path) -> io::Result<NamedTempFile> {
+    files::rehearsal::refuse_file_of_lasting(path)?;
+    NamedTempFile::new_in(parent(path))
 }
 
 /// Returns the directory that contains `path`. For a bare file name, that is `.`.

@@ -18,8 +18,7 @@ use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
 use files::Readers;
 use key_file::encoding::public_key_of;
-use key_file::write;
-use key_file::{encode, fake_pem, key_reference, public_key};
+use key_file::{check_referable, encode, fake_pem, key_reference, public_key, write};
 use protocol::attribute::Attributes;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
 use protocol::search::SearchKeys;
@@ -75,7 +74,8 @@ impl GenerateFile {
         })?;
 
         let path = &self.path;
-        write(path, text.as_bytes(), Readers::Everybody)
+        check_referable(path, &attributes)
+            .and_then(|()| write(path, text.as_bytes(), Readers::Everybody))
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
         success(Message { message: "Successfully generated key file" })
     }
