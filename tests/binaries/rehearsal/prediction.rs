@@ -20,8 +20,10 @@ fn random_scripts_are_predicted_and_so_are_their_users() {
     let cluster = Cluster::populated(3);
     let mut random = SeededRandom::new(seed(), "rehearsals");
     let mut users = listed_users(&cluster);
-    for _ in 0..8 {
-        let script: String = (0..8).map(|_| console_line(&mut random)).collect();
+    for round in 0..8 {
+        // Random lines may all fail once the servers differ, so the first line always changes the users.
+        let mut script = ["createUser CU frank password1\n", "deleteUser CU frank\n"][round % 2].to_owned();
+        script.extend((0..8).map(|_| console_line(&mut random)));
         let log =
             assert_predicted(&cluster, "cloudhsm_mgmt_util cluster --yes", &format!("{OFFICER}{script}"));
         for change in changes(&log).iter().filter(|line| !line.contains("only on") || line.contains(" 0")) {
@@ -41,7 +43,8 @@ fn random_scripts_are_predicted_and_so_are_their_users() {
 
 /// Returns the sorted names of the users of server 0.
 fn listed_users(cluster: &Cluster) -> Vec<String> {
-    let mut users = testutils::cluster::listed_users(&cluster.play("listUsers\n").stdout).remove(0);
+    let rows = testutils::cluster::listed_users(&cluster.play("listUsers\n").stdout).remove(0);
+    let mut users: Vec<_> = rows.iter().map(|row| row.rsplit(' ').next().unwrap().to_owned()).collect();
     users.sort();
     users
 }
