@@ -71,6 +71,7 @@ const TOOLS: &[(&str, &str)] = &[
     ("pytest ", "pytest"),
     ("ssh-", "ssh"),
     ("stand_in.py ", "python3"),
+    ("unshare.sh ", "jq"),
 ];
 
 /// Returns whether the tools for the lines that `runs` selects are installed. If not, the test is reported as skipped.

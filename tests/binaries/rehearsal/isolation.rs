@@ -4,7 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use testutils::cluster::Cluster;
-use testutils::process::{PROMPT, Process, console, utf8};
+use testutils::environment::clean_command;
+use testutils::process::{PROMPT, Process, utf8};
 
 use super::{OFFICER, changes, feed};
 
@@ -116,8 +117,10 @@ fn the_copies_end_with_the_program_or_with_the_next_rehearsal() {
     let temporary = tempfile::tempdir().unwrap();
     let left = || fs::read_dir(temporary.path()).unwrap().map(|it| it.unwrap().path()).collect::<Vec<_>>();
     let start = || {
-        let mut process =
-            Process::start(console(&[utf8(&cluster.config()), "--rehearse"]).env("TMPDIR", temporary.path()));
+        // The tests may run under `nohup`, whose ignored signal they would pass on.
+        let mut command = clean_command("env");
+        command.args(["--default-signal", env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), "--rehearse"]);
+        let mut process = Process::start(command.arg(cluster.config()).env("TMPDIR", temporary.path()));
         process.wait_for(PROMPT);
         process
     };
