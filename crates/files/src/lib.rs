@@ -51,7 +51,7 @@ pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use quoting::{shell_argument, single_quoted};
 pub use replace::{StagedFile, replace, replace_report};
-pub use scratch::{Protection, content_at_risk, with_scratch};
+pub use scratch::{Protection, content_at_risk, is_private_der, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
@@ -119,6 +119,11 @@ pub enum AccessError {
     /// The file has a private key, which the write would destroy.
     #[error("it holds a private key that would be lost; name another file, or remove this one first")]
     PrivateKey,
+    /// The file has a private key, and would get a reference to a key that ends with its session.
+    #[error(
+        "it holds a private key, and a session key's reference would not last; name another file, or use a token key"
+    )]
+    SessionReference,
 }
 
 /// The reason why a file may not be overwritten. The caller adds the path.

@@ -102,7 +102,7 @@ pub fn refuse_lasting(path: &Path) -> io::Result<()> {
     if directory().is_some_and(is_outside) { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
 }
 
-/// Like [`refuse_lasting`], for a file that lies in the directory of an HSM or of a cluster, such as a configuration.
+/// In a rehearsal, fails for a file that lies directly in the directory of a lasting HSM or cluster.
 ///
 /// # Errors
 ///

@@ -34,7 +34,7 @@ pub struct Protection {
     fallback: Option<PathBuf>,
     /// Whether `Rule::Overlay` lets a write succeed although the file's directory does not exist.
     assumes_directories: bool,
-    /// Whether a command refuses to replace a key file, as it would without `Rule::Overlay`.
+    /// Whether a command refuses to replace a key file, as it would on a lasting cluster.
     guards_keys: bool,
     /// What happens to a write that names standard output. `None` keeps the rule that the thread already has.
     stdout_rule: Option<StdoutRule>,
@@ -79,10 +79,11 @@ impl Protection {
     }
 
     /// Returns the policy for a program that `hsmd exec --rehearse` has started, whose files go where they are named.
-    /// A write fails if it would on a lasting cluster. Otherwise it keeps a key file from before the rehearsal, because
-    /// a key that is imported or exported now ends with the copies.
+    /// A write that a lasting cluster would refuse fails here too. Any other write first copies a key file from before
+    /// the rehearsal, because the rehearsal's keys end with it. Returns `None` outside a rehearsal.
     #[must_use]
     pub fn within_rehearsal() -> Option<Self> {
+        // This file is written once, when the rehearsal begins.
         let routes = crate::rehearsal::directory()?.join(crate::rehearsal::ROUTES);
         Some(Self { guards_keys: true, ..Self::keeping_keys_as_old_as(&routes) })
     }
@@ -98,7 +99,7 @@ impl Protection {
     /// of `marker`. Callers pass a path that was created at the start of a test run, so the files that the test
     /// itself has written are not copied.
     ///
-    /// The time is taken from a path because the file system's clock is coarser than the program's, so times of
+    /// The time is taken from a file because the file system's clock is coarser than the program's, so times of
     /// the two clocks cannot be compared reliably.
     #[must_use]
     pub fn keeping_keys_as_old_as(marker: &Path) -> Self {
@@ -268,13 +269,23 @@ fn is_written_after(file: &fs::Metadata, start: Option<SystemTime>) -> bool {
 }
 
 fn is_private_key(path: &Path) -> bool {
-    // In DER, each format of an unencrypted private key is a SEQUENCE that begins with the version 0 or 1.
-    let is_der = |content: &[u8]| {
-        let is_version = |bytes: &[u8]| matches!(bytes, [0x02, 0x01, 0 | 1]);
-        content.starts_with(&[0x30]) && content.windows(3).take(5).skip(2).any(is_version)
-    };
     let content = read_regular(path, limit::CONFIG).map(Zeroizing::new);
-    content.is_ok_and(|content| is_der(&content) || pem_lines(&content).contains("PRIVATE KEY-"))
+    content.is_ok_and(|content| is_private_der(&content) || pem_lines(&content).contains("PRIVATE KEY-"))
+}
+
+/// Returns whether a file begins like a private key in DER, of any algorithm, and encrypted or not.
+#[must_use]
+pub fn is_private_der(content: &[u8]) -> bool {
+    const SEQUENCE: u8 = 0x30;
+    const PKCS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01";
+
+    // An unencrypted key has the version 0 or 1 after its SEQUENCE's tag and length, which take 2 to 4 bytes.
+    let has_version_at = |start: usize| matches!(content.get(start..), Some([0x02, 0x01, 0 | 1, ..]));
+    // An encrypted key names its format within its first bytes, by an identifier below `1.2.840.113549.1`: an
+    // encryption scheme of PKCS #5 or PKCS #12, or the data of PKCS #7 that a PKCS #12 archive begins with.
+    let names_format = |bytes: &[u8]| matches!(bytes.strip_prefix(PKCS), Some([5, _] | [12, 1] | [7, 1]));
+    content.starts_with(&[SEQUENCE])
+        && ((2..=4).any(has_version_at) || content.windows(PKCS.len() + 2).take(20).any(names_format))
 }
 
 /// Returns the name for the copy of an old file: `key.pem` becomes `key-old.pem`, or `key-old2.pem` with the number 2.

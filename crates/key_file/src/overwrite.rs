@@ -13,7 +13,7 @@ use pkcs8::PrivateKeyInfoRef;
 use sec1::EcPrivateKey;
 
 use super::{KeyFileError, PrivateKey, is_private_label, parse_block};
-use files::{AccessError, Readers, content_at_risk, pem_blocks};
+use files::{AccessError, Readers, content_at_risk, is_private_der, pem_blocks};
 use protocol::attribute::Attributes;
 use protocol::key::KeyType;
 
@@ -28,13 +28,13 @@ pub fn write(path: &str, content: &[u8], readers: Readers) -> Result<(), AccessE
 }
 
 /// Checks that a file may get a reference to this key. A session key ends with its session, so its reference must not
-/// replace the key's own file.
+/// replace a private key, which may be the only lasting copy.
 ///
 /// # Errors
 ///
 /// Fails if the key is a session key, and the file has a private key.
 pub fn check_referable(path: &str, key: &Attributes) -> Result<(), AccessError> {
-    if key.token { Ok(()) } else { check_replaceable(path, &[]) }
+    if key.token { Ok(()) } else { check_replaceable(path, &[]).map_err(|_| AccessError::SessionReference) }
 }
 
 /// Checks that a file has no private key other than the one in its new content. A command whose output is never a
@@ -61,26 +61,15 @@ pub fn check_replaceable(path: &str, new: &[u8]) -> Result<(), AccessError> {
 }
 
 /// Returns the private keys of a file in PEM, or the one key of a file in DER. Returns `None` if a block is damaged, or
-/// if the file is an encrypted key in DER.
+/// if the file is a key in DER that is encrypted or of an unknown kind.
 fn private_blocks(path: &str, content: &[u8]) -> Option<Vec<Pem>> {
-    if is_encrypted_der(content) {
-        return None;
-    }
     let as_der = ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"].map(|label| Pem::new(label, content));
     let is_key = |block: &Pem| matches!(parse_block(block.clone()), Ok(_) | Err(KeyFileError::Flawed(_)));
     match as_der.into_iter().find(is_key) {
         Some(block) => Some(vec![block]),
+        None if is_private_der(content) => None,
         None => pem_blocks(Path::new(path), content, is_private_label).ok(),
     }
-}
-
-/// Returns whether a file is an encrypted PKCS #8 key or a PKCS #12 archive. Both name their format within their first
-/// bytes, by an identifier below `1.2.840.113549.1`.
-fn is_encrypted_der(content: &[u8]) -> bool {
-    const PKCS: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01";
-    // These are the encryption schemes of PKCS #5 and of PKCS #12, and the data of PKCS #7 that an archive begins with.
-    let names_format = |bytes: &[u8]| matches!(bytes.strip_prefix(PKCS), Some([5, _] | [12, 1] | [7, 1]));
-    content.windows(PKCS.len() + 2).take(20).any(names_format)
 }
 
 /// Returns whether two keys have the same public number, or the same secret. A reference has only the former, whereas

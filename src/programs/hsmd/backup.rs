@@ -72,7 +72,10 @@ pub(super) fn run(arguments: &BackupArguments) -> Result<(), HsmdError> {
         print(&format!("It is a backup of {}\n", source.directory.display()))?;
     }
     if files::rehearsal::is_active() {
-        files::report_warning("this backup is valid only in the rehearsal; remove it before the real run");
+        let file = out.display();
+        files::report_warning(&format!(
+            "{file} can be read only in a rehearsal; remove that file before the real run"
+        ));
     }
     errors.extend(gaps.map(HsmdError::IncompleteBackup));
     let defect_of = |other: Candidate| Some(HsmdError::DefectiveMember(other.directory, other.defect?));

@@ -110,7 +110,8 @@ fn no_output_replaces_another_private_key() {
         openssl pkey -in ec.pem -outform DER -out der; openssl pkey -in ec.pem -aes128 -passout pass:secret -out encrypted
         openssl pkcs8 -topk8 -in ec.pem -outform DER -passout pass:secret -out encrypted.der
         openssl pkcs12 -export -nocerts -inkey ec.pem -passout pass:secret -out archive.p12
-        for file in encrypted.der archive.p12; do ends 1 'would be lost' kmu exportPubKey -k 7 -out $file; done
+        openssl genpkey -algorithm ed448 -outform DER -out other.der
+        for file in encrypted.der archive.p12 other.der; do ends 1 'would be lost' kmu exportPubKey -k 7 -out $file; done
         openssl ec -in ec.pem -no_public -out bare.pem; openssl ec -in ec.pem -conv_form compressed -out compressed.pem
         for file in rsa.pem ec.pem der encrypted; do
             cp $file before
@@ -149,7 +150,7 @@ fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
         printf '%s\n' 'loginHSM -u CU -s alice -p crypto12' 'importPrivateKey -f key.pem -l tls -w 6' \
             'getCaviumPrivKey -k tls -out key.pem' > migration
         sed 's/-w 6/& -sess/' migration > of_session
-        ends 1 'a private key that would be lost' key_mgmt_util prod scriptfile of_session
+        ends 1 'use a token key' key_mgmt_util prod scriptfile of_session
         cmp original.pem key.pem
 
         ends 0 'renamed to key-old.pem' hsmd exec --rehearse prod -- key_mgmt_util prod scriptfile migration
@@ -158,11 +159,13 @@ fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
         # A rehearsal still predicts the refusal for another key, and a test cluster keeps a key in DER, too.
         kmu genECCKeyPair -i 2 -l pair
         openssl pkey -in original.pem -outform DER -out original.der; cp original.der key.der
+        openssl pkcs12 -export -nocerts -inkey original.pem -passout pass:secret -out archive.p12
         reference='singlecmd loginHSM -u CU -s alice -p crypto12 getCaviumPrivKey -k pair -out key.der'
         ends 1 'a private key that would be lost' hsmd exec --rehearse prod -- key_mgmt_util prod $reference
         ends 0 'renamed to key-old.der' hsmd exec -- sh -ec '
             cloudhsm-cli key generate-asymmetric-pair ec --curve secp256r1 --public-label public --private-label pair
-            cloudhsm-cli key generate-file --encoding reference-pem --filter attr.label=pair --path key.der'
-        cmp original.der key-old.der"#,
+            cloudhsm-cli key generate-file --encoding reference-pem --filter attr.label=pair --path key.der
+            cloudhsm-cli key generate-file --encoding pem --filter attr.label=public --path archive.p12'
+        cmp original.der key-old.der; [ -s archive-old.p12 ]"#,
     );
 }

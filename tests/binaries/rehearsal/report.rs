@@ -104,7 +104,7 @@ fn under_exec_the_files_are_really_written_and_listed() {
     let names: Vec<_> = changes(&log)[1..].iter().map(|path| path.rsplit('/').next().unwrap()).collect();
     assert_eq!(names[..4], ["masked", "saved.key", "saved", "customerCA.crt"]);
     assert!(names[..3].iter().all(|name| cluster.path("..").join(name).exists()));
-    assert!(log.contains("remove it before the real run"), "{log}");
+    assert!(log.contains("saved can be read only in a rehearsal"), "{log}");
     let refusal = feed(&cluster, "hsmd restore restored saved", "").with_code(1).stderr;
     assert!(refusal.contains("saved: made in a rehearsal"), "{refusal}");
 }

@@ -227,6 +227,7 @@ fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
     Ok(file)
 }
 
+/// Creates an empty temporary file beside `path`. In a rehearsal, this fails in the directory of a lasting cluster.
 fn empty_beside(path: &Path) -> io::Result<NamedTempFile> {
     files::rehearsal::refuse_file_of_lasting(path)?;
     NamedTempFile::new_in(parent(path))

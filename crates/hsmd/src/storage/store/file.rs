@@ -57,8 +57,8 @@ impl Outline {
 
     /// Returns whether the file differs from this outline.
     ///
-    /// The length is tested by reading across the expected end. After a `stat`, Linux gives the next write a new
-    /// timestamp, and syncing that makes a commit a fifth slower.
+    /// If the length is unchanged, a read of two bytes at the last byte yields one, or none in an empty file. That
+    /// avoids `stat`, after which Linux gives the next write a new timestamp, which makes a commit a fifth slower.
     fn differs_from(&self, file: &File) -> io::Result<bool> {
         let mut header = [0; HEADER_SIZE];
         file.read_at(&mut header, 0)?;
