@@ -27,7 +27,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 50] = [
+const RELEASES: [&str; 52] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -97,6 +97,9 @@ const RELEASES: [&str; 50] = [
     // 2.0.0, whose keys have records that are merged by a join.
     "20d6d67",
     "20d6d67-killed",
+    // 2.0.0 as released
+    "cfe7037",
+    "cfe7037-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
