@@ -8,7 +8,8 @@ use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 use crate::paths::is_punct;
 use crate::sources;
 
-/// Words that neither identifiers nor comments may contain, in any inflection, each with its replacement.
+/// Words that neither identifiers nor comments may contain, in any inflection, each with its replacement. The
+/// name of a serialized field is part of a format, so such a field keeps its name by `#[serde(rename = "…")]`.
 const WORDS: [(&str, &str); 10] = [
     ("blame", "cause"),
     ("carrier", "transport key"),

@@ -43,6 +43,9 @@ struct Line {
     /// Present only in records that summarize the commands of unauthenticated clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unauthenticated: Option<UnauthenticatedCommands>,
+    /// The field `unauthenticated`, under the name that it has in the exports of releases before 2.0.0.
+    #[serde(rename = "strangers", default, skip_serializing_if = "Option::is_none")]
+    earlier_unauthenticated: Option<UnauthenticatedCommands>,
     /// The hash of the previous record, in hexadecimal.
     previous: String,
 }
@@ -108,14 +111,15 @@ fn line_of(record: &AuditRecord) -> Line {
         unauthenticated: record.tally.clone().map(|CommandCount { count, addresses, others }| {
             UnauthenticatedCommands { count, from: addresses, others }
         }),
+        earlier_unauthenticated: None,
         previous: HEXLOWER.encode(&record.previous),
     }
 }
 
 const SUCCESS: &str = "HSM Return: SUCCESS";
 
-/// Parses a line. Returns `None` unless [`write()`] produces exactly this text for the record, so that the fields that
-/// only repeat others cannot be altered unnoticed.
+/// Parses a line. Returns `None` unless [`write()`] produces exactly this text for the record, or did so in an earlier
+/// release. So the fields that only repeat others cannot be altered unnoticed.
 #[must_use]
 pub fn read(text: &str) -> Option<AuditRecord> {
     let line: Line = serde_json::from_str(text).ok()?;
@@ -124,11 +128,9 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         code => Some(*Refusal::ALL.iter().find(|refusal| refusal.code() == code)?),
     };
     let user = line.user_type.zip(line.user).map(|(user_type, name)| (UserType::parse(&user_type), name));
-    let tally = line.unauthenticated.map(|UnauthenticatedCommands { count, from, others }| CommandCount {
-        count,
-        addresses: from,
-        others,
-    });
+    let has_earlier_name = line.earlier_unauthenticated.is_some();
+    let tally = line.unauthenticated.or(line.earlier_unauthenticated);
+    let tally = tally.map(|it| CommandCount { count: it.count, addresses: it.from, others: it.others });
     // A handle of 0 means no key. If both handles are set, the record is about a new pair.
     let field = line.private_key.zip(line.public_key).map(|handles| match handles {
         (_, 0) => KeyField::Private,
@@ -165,7 +167,12 @@ pub fn read(text: &str) -> Option<AuditRecord> {
         tally,
         shares,
     };
-    (write(&record) == text).then_some(record)
+
+    let mut expected = line_of(&record);
+    if has_earlier_name {
+        expected.earlier_unauthenticated = expected.unauthenticated.take();
+    }
+    (to_ascii_json(&expected) == text).then_some(record)
 }
 
 /// Serializes a value as JSON in printable ASCII, so that a terminal finds no control characters in it. For example,
@@ -234,6 +241,18 @@ mod tests {
         {
             assert_eq!(read(&line.replacen(from, to, 1)), None, "{from}");
         }
+    }
+
+    #[test]
+    fn a_count_has_its_present_name_or_its_earlier_one_but_not_both() {
+        let line = write(&record());
+        let earlier = line.replace(r#""unauthenticated":"#, r#""strangers":"#);
+        assert_ne!(earlier, line);
+        assert_eq!(read(&earlier), Some(record()));
+
+        assert_eq!(read(&earlier.replace("CN_LOGIN", "CN_LOGOUT")), None);
+        let second = r#""strangers":{"count":1,"from":[],"others":false},"previous":"#;
+        assert_eq!(read(&line.replace(r#""previous":"#, second)), None);
     }
 
     #[test]
