@@ -72,6 +72,23 @@ fn a_snapshot_that_might_pass_the_limit_on_file_size_is_postponed() {
 }
 
 #[test]
+fn a_snapshot_is_written_on_a_file_system_that_reports_no_size() {
+    if !may_unshare(&["--mount"]) {
+        return;
+    }
+    let cluster = overdue_cluster();
+    let disk = tempfile::tempdir().unwrap();
+    let script = r#"mount -t ramfs sizeless "$2" && cp -R --preserve=mode "$1" "$2/cluster" &&
+        "$0" start "$2/cluster" && "$0" stop "$2/cluster" && cp "$2/cluster/$3" "$1/$3""#;
+    let mut command = clean_command("unshare");
+    command.args(["--map-root-user", "--mount", "sh", "-c", script]).arg(program_path("hsmd"));
+
+    run(command.arg(cluster.path("")).arg(disk.path()).arg(STORE), "").with_code(0);
+
+    assert_eq!(deletions_to_replay(&cluster), 0);
+}
+
+#[test]
 fn an_overdue_snapshot_that_does_not_fit_stops_no_change() {
     if !may_unshare(&["--mount"]) {
         return;

@@ -35,7 +35,9 @@ pub(super) fn has_room(store: &File, size: u64) -> bool {
     // redb rounds the space of a value up to a power of two, and grows a file by up to doubling it.
     let space = size.saturating_mul(2);
     let length = store.metadata().map_or(0, |it| it.len()).saturating_add(space).saturating_mul(2);
-    let free = fstatvfs(store).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+    // A file system without a size, such as ramfs, reports 0 blocks in all, and so also 0 free blocks.
+    let disk = fstatvfs(store).ok().filter(|disk| disk.f_blocks > 0);
+    let free = disk.map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize));
     free >= space.saturating_add(RESERVE)
         && getrlimit(Resource::Fsize).current.is_none_or(|max| max >= length)
 }
