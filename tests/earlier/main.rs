@@ -6,6 +6,7 @@
 mod damage;
 mod replication;
 mod trust;
+mod upgraded;
 
 use std::env;
 use std::fs;
@@ -112,6 +113,8 @@ const KEYS: [u32; 4] = [6, 7, 8, 10];
 
 const ALICE: [&str; 7] = ["loginHSM", "-u", "CU", "-s", "alice", "-p", "crypto123"];
 
+const ARCHIVED_NET: &str = "127.0.9.";
+
 /// An unpacked release fixture: a cluster of one HSM, and the files that its users saved.
 struct Fixture {
     home: TempDir,
@@ -165,6 +168,19 @@ impl Fixture {
 
     fn address(&self) -> SocketAddr {
         format!("{}:2225", self.address).parse().unwrap()
+    }
+
+    /// Moves the members of `cluster` from the network in which they were archived to this fixture's own.
+    fn move_members(&self, files: &[&str]) {
+        for name in files {
+            let path = self.path("cluster").join(name);
+            fs::write(&path, fs::read_to_string(&path).unwrap().replace(ARCHIVED_NET, self.net())).unwrap();
+        }
+    }
+
+    /// Returns the first three octets of the fixture's network, with a final dot.
+    fn net(&self) -> &str {
+        self.address.strip_suffix('1').unwrap()
     }
 
     /// Updates the HSM's address and the certificate's path in the configuration, and returns the configuration's path.

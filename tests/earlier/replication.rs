@@ -1,6 +1,5 @@
 //! A cluster whose members differed at the upgrade to 2.0.0. `tests/earlier/make-replication` created the fixture.
 
-use std::fs;
 use std::thread;
 use std::time::Duration;
 
@@ -22,17 +21,7 @@ const KEYS: [&str; 4] = [
 /// Unpacks the cluster, and moves it to addresses that no other test uses.
 fn fixture() -> Fixture {
     let fixture = Fixture::of("4069609-replication");
-    let net = fixture.address.strip_suffix('1').unwrap();
-    for name in ["cloudhsm_mgmt_util.cfg", "hsm0/hsmd.json", "hsm1/hsmd.json", "hsm2/hsmd.json"] {
-        let path = fixture.path("cluster").join(name);
-        let text = fs::read_to_string(&path).unwrap().replace("127.0.9.", net);
-        let mut settings: serde_json::Value = serde_json::from_str(&text).unwrap();
-        for server in settings.get_mut("servers").into_iter().flat_map(|list| list.as_array_mut().unwrap()) {
-            server["e2e_encryption"]["owner_cert_path"] =
-                utf8(&fixture.path("cluster/customerCA.crt")).into();
-        }
-        fs::write(path, settings.to_string()).unwrap();
-    }
+    fixture.move_members(&["cloudhsm_mgmt_util.cfg", "hsm0/hsmd.json", "hsm1/hsmd.json", "hsm2/hsmd.json"]);
     fixture
 }
 
@@ -90,5 +79,5 @@ fn an_earlier_masked_object_gives_no_share_back_and_a_migrated_key_may_have_encr
     let row = listed.lines().find(|row| row.ends_with("behind")).unwrap();
     assert!(row.contains("carol") && !row.contains("bob"), "{row}");
     let trust = format!("{AS_OFFICER}\nsetAttribute 10 134 1\ny\n");
-    assert!(fixture.play("cluster", &trust).with_code(1).stdout.contains("This key has encrypted data"));
+    assert!(fixture.play("cluster", &trust).with_code(1).stdout.contains("This key may have encrypted data"));
 }

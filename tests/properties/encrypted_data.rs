@@ -4,7 +4,7 @@ use hsm::{Event, Hsm};
 use protocol::attribute::Attribute::{Decrypt, Trusted};
 use protocol::cipher::{CipherMechanism, Encrypt};
 use protocol::key::{DeleteKey, GenerateKey, Hash, KeyHandle, Lifetime, Template};
-use protocol::masked::HandleChoice;
+use protocol::masked::{HandleChoice, InsertKeys, InsertOutcome, KeyCopy, OnConflict};
 use protocol::wrap::WrapHost;
 use protocol::wrapping::WrapMechanism::{AesWrapPad, RsaOaep};
 use protocol::{Refusal, SecretBytes};
@@ -134,6 +134,28 @@ fn an_officers_copy_does_not_trust_a_key_that_has_encrypted_here() {
     encrypt(&mut sim, key);
 
     assert_eq!(sim.insert(OFFICER, &trusted, HandleChoice::SameHandle), Err(Refusal::KeyHasEncrypted));
+}
+
+#[test]
+fn the_copies_of_a_pair_that_has_given_up_its_data_are_inserted_together_or_with_the_private_key_first() {
+    let mut sim = Simulation::new();
+    let pair = sim.generate(ALICE, RSA);
+    let data = SecretBytes::new(Value::secret(1_000_000).to_bytes().into());
+    sim.send(ALICE, WrapHost { wrapping: pair[0], mechanism: RsaOaep(Hash::Sha256), data }).unwrap();
+    let untrusted = sim.world.hsm.clone();
+    sim.set(ALICE, pair[1], Decrypt, 0).unwrap();
+    sim.trust(pair[0]);
+    let [public, private] = [pair[0], pair[1]].map(|key| sim.mask(OFFICER, key).unwrap());
+
+    sim.world.hsm = untrusted.clone();
+    assert_eq!(sim.insert(OFFICER, &public, HandleChoice::SameHandle), Err(Refusal::KeyHasEncrypted));
+    sim.insert(OFFICER, &private, HandleChoice::SameHandle).unwrap();
+    sim.insert(OFFICER, &public, HandleChoice::SameHandle).unwrap();
+
+    sim.world.hsm = untrusted;
+    let copies = [public, private].map(|object| KeyCopy { object, existing: OnConflict::Replace });
+    let rows = sim.send(OFFICER, InsertKeys { copies: copies.into() }).unwrap();
+    assert_eq!(rows, [pair[0], pair[1]].map(|key| Ok(InsertOutcome::Replaced(key))));
 }
 
 #[test]

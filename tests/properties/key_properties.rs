@@ -77,7 +77,7 @@ fn properties_survive_events_snapshots_copies_and_replication() {
             _ => encode(&(4_u8, &key, &expected)),
         };
         let Ok(hsm::CopiedObject::Key(read)) = decode(&earlier.unwrap()) else { panic!("it is a key") };
-        assert_eq!((read.properties, read.has_encrypted), (expected, key.attributes.may_have_encrypted()));
+        assert_eq!((read.properties, read.has_encrypted), (expected, true));
     }
     states.sort();
     states.dedup();

@@ -63,7 +63,7 @@ impl Decide for SetAttribute {
 
         let after = attributes_after(self, &key.attributes).ok_or(Refusal::InvalidInput)?;
         if after.trusted && !key.attributes.trusted {
-            context.hsm.keys.check_trustable(key)?;
+            context.hsm.keys.check_trustable(key, |_| false)?;
         }
         let handle = self.handle;
         let attribute = self.attribute;

@@ -105,6 +105,7 @@ impl From<Encoded> for CopiedObject {
             Encoded::KeyWithTemplates(key, templates) => (implied(&key, Some(templates), false), key),
             Encoded::UnmodifiableKey(key, templates) => (implied(&key, templates, true), key),
         };
-        Self::Key(CopiedKey { properties, has_encrypted: key.attributes.may_have_encrypted(), ..key })
+        // The releases that wrote these variants did not record encryptions, so any of their keys may have encrypted.
+        Self::Key(CopiedKey { properties, has_encrypted: true, ..key })
     }
 }

@@ -71,8 +71,9 @@ pub struct Key {
     /// separately.
     #[serde(skip)]
     pub properties: KeyProperties,
-    /// Whether the key has encrypted data, which trusting the key would make unreadable. One HSM sets this during
-    /// ordinary use, so no comparison of keys includes it. Only the key's record stores it.
+    /// Whether the key counts as having encrypted data, which trusting the key would make unreadable. One HSM sets this
+    /// during ordinary use, so no comparison of keys includes it. Only the key's record stores it. Every key from
+    /// before release 2.0.0 counts.
     #[serde(skip)]
     pub has_encrypted: bool,
     /// The hashes by which clients compare this key between HSMs, cached until the key changes.

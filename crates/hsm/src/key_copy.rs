@@ -24,14 +24,16 @@ use protocol::user::{UserId, UserType};
 type Insertion = Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal>;
 
 impl Context<'_> {
+    /// Decides one insertion. If the request has several, `batch` has the copies that may replace a key.
     pub(super) fn decide_insertion(
         &self,
         copied: &CopiedKey,
         place: HandleChoice,
         existing: OnConflict,
+        batch: &[&CopiedKey],
     ) -> Insertion {
         match place {
-            HandleChoice::SameHandle => self.insert_under_same_handle(copied, existing),
+            HandleChoice::SameHandle => self.insert_under_same_handle(copied, existing, batch),
             HandleChoice::NewHandle => self.insert_under_new_handle(copied),
         }
     }
@@ -70,7 +72,12 @@ impl Context<'_> {
         Ok((InsertOutcome::Created(handle), vec![Event::KeyCreated { handle, key, session: None }]))
     }
 
-    fn insert_under_same_handle(&self, copied: &CopiedKey, existing: OnConflict) -> Insertion {
+    fn insert_under_same_handle(
+        &self,
+        copied: &CopiedKey,
+        existing: OnConflict,
+        batch: &[&CopiedKey],
+    ) -> Insertion {
         let handle = copied.handle;
         let present = self.hsm.keys.get(handle).ok();
         let key = self.restricted(copied, present)?;
@@ -102,11 +109,23 @@ impl Context<'_> {
         };
         if !matches!(outcome, InsertOutcome::Equal(_)) {
             if present.is_some() && (key.attributes.trusted || key.marks() != 0) {
-                self.hsm.keys.check_trustable(&key)?;
+                // The mark also stops the related keys from decrypting, but the batch may have their copies too.
+                let copies = || batch.iter().chain([&copied]);
+                self.hsm.keys.check_trustable(&key, |handle| {
+                    copies().any(|copy| copy.handle == handle && self.turns_decrypt_off(copy))
+                })?;
             }
             events.push(Event::KeyCreated { handle, key, session: None });
         }
         Ok((outcome, events))
+    }
+
+    /// Returns whether the key under a copy's handle would lack `decrypt` once the copy has replaced it.
+    fn turns_decrypt_off(&self, copied: &CopiedKey) -> bool {
+        let Ok(present) = self.hsm.keys.get(copied.handle) else { return false };
+        let may_replace = self.check_may_manage(present.owner).is_ok();
+        let is_without_decrypt = |key: Key| key.has_value_of(present) && !key.attributes.decrypt;
+        may_replace && self.restricted(copied, Some(present)).is_ok_and(is_without_decrypt)
     }
 
     /// Returns the key that the caller would insert in place of the `present` one.

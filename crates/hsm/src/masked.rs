@@ -85,7 +85,7 @@ impl Decide for ExtractUser {
 impl Decide for InsertKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<InsertOutcome<KeyHandle>> {
         let copied = unmasked_key(&self.object, context.env)?;
-        let (inserted, events) = context.decide_insertion(copied, self.place, self.existing)?;
+        let (inserted, events) = context.decide_insertion(copied, self.place, self.existing, &[])?;
         let handle = *inserted.id();
         Ok(Accepted { key: Some(handle), ..Accepted::new(inserted, events) })
     }
@@ -107,6 +107,13 @@ impl Decide for InsertKeys {
             }
         };
 
+        let mut batch = Vec::new();
+        for (copy, copied) in self.copies.iter().zip(unmasked) {
+            if let (OnConflict::Replace, Ok(CopiedObject::Key(copied))) = (copy.existing, copied) {
+                batch.push(copied);
+            }
+        }
+
         // Decide each key as if the previous ones were inserted: the HSM may become full partway.
         let mut hsm = context.hsm.clone();
         let mut rows = Rows::new();
@@ -119,6 +126,7 @@ impl Decide for InsertKeys {
                     copied,
                     HandleChoice::SameHandle,
                     *existing,
+                    &batch,
                 ),
                 Ok(CopiedObject::User(_)) => Err(Refusal::MaskedObjectInvalid),
                 Err(refusal) => Err(*refusal),

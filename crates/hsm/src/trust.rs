@@ -69,14 +69,20 @@ impl Keys {
 
     /// Rejects trusting a key if that would make data unreadable: a related key has encrypted data, and a related key
     /// can still decrypt. An owner who has turned `decrypt` off on all of them has given up that data.
-    pub(super) fn check_trustable(&self, key: &Key) -> Result<(), Refusal> {
-        let related = || self.all().map(|(_, other)| other).filter(|other| other.is_related_to(key));
-        let decrypts = |key: &Key| key.attributes.decrypt && !self.protects_keys(key);
-        if related().any(|key| key.has_encrypted) && related().any(decrypts) {
-            Err(Refusal::KeyHasEncrypted)
-        } else {
-            Ok(())
-        }
+    ///
+    /// `key` may be a copy that is about to replace a key of this HSM. `loses_decrypt` says whether the request itself
+    /// turns `decrypt` off on the key with a handle.
+    pub(super) fn check_trustable(
+        &self,
+        key: &Key,
+        loses_decrypt: impl Fn(KeyHandle) -> bool,
+    ) -> Result<(), Refusal> {
+        let related = || self.all().filter(|(_, other)| other.is_related_to(key));
+        let has_encrypted = key.has_encrypted || related().any(|(_, other)| other.has_encrypted);
+        let decrypts = |(handle, other): (KeyHandle, &Key)| {
+            other.attributes.can_decrypt() && !self.protects_keys(other) && !loses_decrypt(handle)
+        };
+        if has_encrypted && related().any(decrypts) { Err(Refusal::KeyHasEncrypted) } else { Ok(()) }
     }
 
     /// Returns the event that marks the value of a key that is being wrapped, if the key protects keys. The wrapped

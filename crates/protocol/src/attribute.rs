@@ -115,11 +115,12 @@ impl Attributes {
             .find(|curve| self.key_type == KeyType::Ec && curve.key_length() == self.value_len)
     }
 
-    /// Returns whether a key with these attributes counts as having encrypted data, if it comes from a release that
-    /// did not record that.
+    /// Returns whether the key may decrypt data. The attribute `decrypt` has no effect on a public key, or on a
+    /// private key of another type than RSA.
     #[must_use]
-    pub fn may_have_encrypted(&self) -> bool {
-        self.class == KeyClass::Secret && self.encrypt && self.decrypt
+    pub fn can_decrypt(&self) -> bool {
+        let is_private_rsa = self.class == KeyClass::Private && self.key_type == KeyType::Rsa;
+        self.decrypt && (self.class == KeyClass::Secret || is_private_rsa)
     }
 
     /// Returns whether this is an Ed25519 key, which is the only curve with a 255-bit field.

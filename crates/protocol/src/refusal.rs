@@ -247,8 +247,9 @@ refusals! {
     /// The HSM has the copied user or key in another version, and the request does not allow replacing that version.
     CopyDiffers = 0x1005a, "HSM Error: The HSM has a different version of this user or key";
     /// A trusted key decrypts no data, and neither does a key with its value or of its pair. One of these keys has
-    /// encrypted data, and one of them can still decrypt it.
-    KeyHasEncrypted = 0x1005b, "HSM Error: This key has encrypted data, and can be trusted only once decrypt is turned off";
+    /// encrypted data, or is from a release that did not record that, and one of them can still decrypt.
+    KeyHasEncrypted = 0x1005b, "HSM Error: This key may have encrypted data, and can be trusted only once decrypt is turned off",
+        logged as "HSM Error: This key has encrypted data, and can be trusted only once decrypt is turned off";
 }
 
 impl Refusal {

@@ -20,4 +20,5 @@ pub(crate) mod replication;
 mod share_outage;
 mod single_fault;
 mod sync_hsm;
+mod trusted_copies;
 mod unshare_advice;

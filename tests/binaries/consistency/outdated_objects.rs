@@ -82,7 +82,7 @@ fn no_answer_trusts_a_key_that_has_encrypted_on_one_server() {
     let output = run(&mut ignoring, &lines).with_code(1).stdout;
 
     assert!(
-        output.contains("This key has encrypted data") && !output.contains("setAttribute success"),
+        output.contains("This key may have encrypted data") && !output.contains("setAttribute success"),
         "{output}"
     );
 }

@@ -41,8 +41,7 @@ impl Tracking {
             self.lost_shares.get(&handle).into_iter().flatten().map(|name| Right::Share(name.folded()));
         let rights = hsm.rights_of(key).into_iter().chain(lost).collect();
         let migrated = Migrated::new(version, rights, history.versions());
-        let key = Key { has_encrypted: key.attributes.may_have_encrypted(), ..key.clone() };
-        Some(Record::of_migrated(&key, migrated, version.changes, insertion_stamp(history)))
+        Some(Record::of_migrated(key, migrated, version.changes, insertion_stamp(history)))
     }
 }
 

@@ -203,7 +203,11 @@ impl Hsm {
 
         let key = key.filter(|key| key.reference() == reference).map(|key| self.resolve(&key));
         match self.check_room(reference, &owner, outcome.to_fetch.len()).and_then(|()| key.transpose()) {
-            Ok(Some(key)) => return vec![join, Event::KeyCreated { handle, key, session: None }],
+            Ok(Some(mut key)) => {
+                // A stored event has no field for this, so the key must get it from the record, as it does in a replay.
+                key.has_encrypted = false;
+                return vec![join, Event::KeyCreated { handle, key, session: None }];
+            }
             Ok(None) => outcome.to_fetch.push(reference),
             Err(refusal) => outcome.waiting.push((handle, refusal)),
         }

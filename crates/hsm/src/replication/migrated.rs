@@ -38,6 +38,10 @@ impl Migrated {
         migrated
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.versions.is_empty()
+    }
+
     pub(super) fn join(&mut self, other: &Self) {
         for (version, rights) in &other.versions {
             match self.versions.iter_mut().find(|(own, _)| own == version) {

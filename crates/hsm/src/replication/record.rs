@@ -168,8 +168,10 @@ impl Record {
         &self.copies
     }
 
+    /// Returns whether the key counts as having encrypted data. Releases before 2.0.0 did not record encryptions, so
+    /// each of their keys does, whatever its attributes are by now.
     pub(crate) fn has_encrypted(&self) -> bool {
-        self.one_way.has_encrypted
+        self.one_way.has_encrypted || !self.migrated.is_empty()
     }
 
     /// Returns the greatest stamp in any field.
@@ -192,6 +194,7 @@ impl Record {
         key.attributes.label.clone_from(&self.label.1);
         key.attributes.id.clone_from(&self.id.1);
         self.one_way.show_in(key);
+        key.has_encrypted = self.has_encrypted();
     }
 
     /// Adds the record's one-way fields to those of a key.

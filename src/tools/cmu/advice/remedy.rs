@@ -3,6 +3,7 @@
 use protocol::Refusal;
 
 const TRUST_LOSES_DATA: &str = "A trusted key never decrypts data again, so trust a new key instead.\n\
+    The HSM has recorded an encryption, or the key is from before release 2.0.0, when none was recorded.\n\
     To give up the data, the owner turns off decrypt on this key, its copies and its pair: setAttribute <key-handle> 261 0";
 
 /// The way to recover from an HSM error.
