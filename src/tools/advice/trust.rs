@@ -3,6 +3,7 @@
 use std::path::{self, PathBuf};
 
 use client::cluster::{Cluster, Limitation, Owner, Server};
+use hsmd::storage::directory::is_ca_of_own_cluster;
 use wire::certificate::TrustError;
 
 /// What the operator can do about such a server.
@@ -32,6 +33,13 @@ pub(crate) fn trust_advice(cluster: &Cluster, server: &Server) -> Option<TrustAd
         Some(other) if real_path.is_some() => TrustAdvice::OtherCluster(format!(
             "The HSM of {server} belongs to another cluster than {other}; give each cluster its own configuration \
              file and CA certificate"
+        )),
+        // A copy of a cluster's configuration still names the certificate in that cluster's directory. If the operator
+        // replaced that certificate, the copy would lead to the other cluster from then on.
+        Some(_) | None if is_ca_of_own_cluster(&path) => TrustAdvice::OtherCluster(format!(
+            "Another cluster may be answering at the address of {server}; keep {}, which is right for the HSMs beside \
+             it. To use the other cluster, name its own directory",
+            path.display()
         )),
         Some(_) | None => TrustAdvice::CopyTo(path),
     })

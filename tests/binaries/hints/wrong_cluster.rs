@@ -3,7 +3,7 @@
 use testutils::cluster::Cluster;
 use testutils::process::{Exited, run};
 
-use super::followed_hints::shell;
+use super::followed_hints::{between, shell};
 
 fn beside(cluster: &Cluster, line: &str) -> Exited {
     run(&mut shell(line, &cluster.path("..")), "")
@@ -29,4 +29,27 @@ fn no_hint_advises_overwriting_a_clusters_own_ca_certificate() {
             assert!(log.contains("another cluster or a copy") && !log.contains("customerCA.crt"), "{log}");
         }
     }
+}
+
+#[test]
+fn a_copy_of_a_configuration_keeps_the_ca_certificate_of_its_cluster() {
+    let mut staging = Cluster::running(2);
+    create_twin(&staging, "--dir prod");
+    beside(&staging, "cp prod/cloudhsm_mgmt_util.cfg copy.cfg").with_code(0);
+    let tools = ["cloudhsm_mgmt_util", "key_mgmt_util"];
+
+    for tool in tools {
+        let log = beside(&staging, &format!("{tool} copy.cfg")).stderr;
+        assert!(between(&log, "; keep ", ",").ends_with("prod/customerCA.crt"), "{log}");
+        assert!(!log.contains("the cluster's customerCA.crt to"), "{log}");
+        // The hint's way to the other cluster works.
+        assert!(!beside(&staging, &format!("{tool} cluster")).with_code(0).stderr.contains("customerCA.crt"));
+    }
+
+    // The file that was kept still leads to its own cluster.
+    for hsm in 0..2 {
+        staging.stop(hsm);
+    }
+    let login = "cloudhsm_mgmt_util copy.cfg -c 'loginHSM PRECO admin password'";
+    beside(&staging, &format!("trap 'hsmd stop prod' EXIT; hsmd start prod; {login}")).with_code(0);
 }
