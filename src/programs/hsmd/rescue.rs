@@ -1,9 +1,10 @@
 //! Decides whether the advice to stop a cluster must first explain how to rescue users and keys that exist only in the
-//! process of an HSM, because its store was deleted or replaced while it ran.
+//! process of an HSM, because its store or its master key was deleted or replaced while it ran.
 
 use std::net::SocketAddr;
 use std::path::Path;
 
+use hsmd::provisioning::backup::Backup;
 use hsmd::serving::control::ailment;
 use hsmd::serving::health::Ailment;
 use hsmd::serving::socket::is_served;
@@ -13,7 +14,7 @@ use wire::listening::is_in_use;
 use super::running::is_locked;
 use client::cluster::covers;
 
-/// Returns `false` only if each HSM of a directory is known to be stopped or to have its store in place, and no other
+/// Returns `false` only if each HSM of a directory is known to be stopped or to have its files in place, and no other
 /// program listens at the HSMs' addresses or at `other_addresses`.
 pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> bool {
     let Ok(hsms) = hsm_directories(dir) else { return true };
@@ -21,7 +22,7 @@ pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> boo
     for hsm in hsms {
         let Ok(settings) = read_settings(&hsm) else { return true };
         match is_served(&hsm) {
-            Ok(true) if is_locked(&hsm) && !may_have_lost_store(&hsm) => {
+            Ok(true) if is_locked(&hsm) && would_survive_stop(&hsm) => {
                 running.push(settings.listen);
             }
             Ok(false) if !is_locked(&hsm) && !is_in_use(settings.listen) => {}
@@ -32,6 +33,16 @@ pub(super) fn may_need_rescue(dir: &Path, other_addresses: &[SocketAddr]) -> boo
     other_addresses.iter().any(|address| !is_own(*address) && is_in_use(*address))
 }
 
-fn may_have_lost_store(hsm: &Path) -> bool {
-    matches!(ailment(hsm), Some(Ailment::StoreLost | Ailment::NoResponse | Ailment::OtherRelease))
+/// Returns whether the directory of a running HSM is known to have all that the HSM needs to start again.
+fn would_survive_stop(hsm: &Path) -> bool {
+    match ailment(hsm) {
+        Some(Ailment::StoreLost | Ailment::NoResponse | Ailment::OtherRelease) => false,
+        // An HSM that is not initialized has no keys.
+        Some(Ailment::NotInitialized) => true,
+        // An HSM watches only its store, and reads its key files only when it starts. A backup combines those files
+        // with the keys in the HSM's memory, so verifying a backup shows that the files are there, and are this HSM's.
+        None | Some(Ailment::InjectedFault | Ailment::StoreFailed) => {
+            Backup::of(hsm).is_ok_and(|backup| backup.verify().is_ok())
+        }
+    }
 }

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::cluster::{CO_PASSWORD, Cluster, unused_net};
 use testutils::process::{Process, inspectable_hsmd, quoted, utf8};
 
 use super::clone::beside;
@@ -207,6 +207,39 @@ fn a_store_with_a_longer_but_different_history_is_not_taken_for_the_running_one(
         beside(&cluster, "cp late/hsm0/hsm.redb cluster/hsm0; hsmd restore cluster FILE").with_code(1).stderr;
 
     assert!(between(&log, "not restored", "stop it").contains("rescue"), "{log}");
+}
+
+#[test]
+fn the_keys_of_an_hsm_without_its_master_key_are_rescued_as_the_manual_says() {
+    let cluster = Cluster::activated(1);
+    let other = Cluster::new(1);
+    beside(&cluster, "hsmd backup cluster FILE; cp -a cluster/hsm0/master.key saved").with_code(0);
+    let daemon = cluster.run();
+    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n")).with_code(0);
+    let as_dave = "key_mgmt_util cluster singlecmd loginHSM -u CU -s dave -p davepass1";
+    beside(&cluster, &format!("{as_dave} genSymKey -t 31 -s 32 -l later")).with_code(0);
+
+    for (step, is_in_doubt) in [
+        (&*format!("cp {} cluster/hsm0", quoted(other.path("hsm0/master.key"))), true),
+        ("cp saved cluster/hsm0/master.key", false),
+        ("rm cluster/hsm0/master.key", true),
+    ] {
+        let log = beside(&cluster, &format!("{step}; hsmd restore cluster FILE")).with_code(1).stderr;
+        assert_eq!(between(&log, "not restored", "stop it").contains("rescue"), is_in_doubt, "{step}: {log}");
+    }
+
+    // Only the clone's addresses are this test's own.
+    let (net, port) = unused_net();
+    let manual = fs::read_to_string("docs/hsms/repairs.md").unwrap();
+    let steps = between(&manual, "back that clone up:\n\n", "\n\n")
+        .replace("DIR", "--yes cluster")
+        .replace("-hpswd", CO_PASSWORD)
+        .replace("FILE", &format!("FILE --net {net}.0 --port {port}"));
+    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT\n{steps}")).with_code(0);
+    daemon.kill();
+
+    beside(&cluster, "mv cluster old; hsmd restore cluster RESCUED; hsmd start cluster").with_code(0);
+    beside(&cluster, &format!("trap 'hsmd stop cluster' EXIT; {as_dave} getKeyInfo -k 6")).with_code(0);
 }
 
 #[test]
