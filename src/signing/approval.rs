@@ -157,20 +157,26 @@ impl ApprovalFile {
         Ok(Self { token_file: token_file.to_owned(), approvers })
     }
 
-    /// Appends an approver to a file's text, and updates the number of approvals. All other lines are kept.
+    /// Appends an approver to a file's text, and updates the number of approvals. If the approver is already listed,
+    /// only the path of that approver's signature changes. The rest of the text is kept, and new lines end like the
+    /// first line.
     ///
     /// # Errors
     ///
     /// Fails if the file is incomplete.
     pub fn with_approver(text: &str, approver: &Approver) -> Result<String, ApprovalError> {
-        let file = Self::parse(text)?;
-        let count = file.approvers.len().saturating_add(1);
-        let with_new_count = |line: &str| match value(line, NUMBER) {
-            Some(_) => format!("{NUMBER} = {count};\n"),
-            None => format!("{line}\n"),
-        };
-        let kept: String = files::lines(text).map(with_new_count).collect();
-        Ok(kept + &format_entry(count, approver))
+        let Self { approvers, .. } = Self::parse(text)?;
+        if let Some(position) = approvers.iter().position(|earlier| earlier.is_same_user(approver)) {
+            return Ok(with_value(text, FILE, position, &approver.file));
+        }
+
+        let count = approvers.len().saturating_add(1);
+        let mut text = with_value(text, NUMBER, 0, &count.to_string());
+        let ending = files::lines_with_endings(&text).next().map_or("\n", |(_, ending)| ending);
+        if !text.ends_with(['\n', '\r']) {
+            text.push_str(ending);
+        }
+        Ok(text + &format_entry(count, approver).replace('\n', ending))
     }
 
     /// Formats the file as the CloudHSM guide does.
@@ -212,10 +218,32 @@ fn type_code(user_type: UserType) -> u8 {
     }
 }
 
+/// Returns the text with a new value in one of the lines that have this key. `position` selects that line, from 0.
+fn with_value(text: &str, key: &str, position: usize, new: &str) -> String {
+    let mut positions = 0..;
+    let mut updated = String::new();
+    for (line, ending) in files::lines_with_endings(text) {
+        match split_at_value(line, key) {
+            Some([before, _, after]) if positions.next() == Some(position) => {
+                updated.extend([before, new, after])
+            }
+            Some(_) | None => updated.push_str(line),
+        }
+        updated.push_str(ending);
+    }
+    updated
+}
+
 /// Returns the value of a line, if the line begins with this key.
 fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
-    let value = line.trim_start().strip_prefix(key)?.trim_start_matches([' ', '\t', ':', '=']);
-    Some(value.split(';').next().unwrap_or(value).trim_end())
+    split_at_value(line, key).map(|[_, value, _]| value)
+}
+
+/// Splits a line that begins with this key into the text before its value, the value, and the text after the value.
+fn split_at_value<'a>(line: &'a str, key: &str) -> Option<[&'a str; 3]> {
+    let rest = line.trim_start().strip_prefix(key)?.trim_start_matches([' ', '\t', ':', '=']);
+    let value = rest.split(';').next().unwrap_or(rest).trim_end();
+    Some([line.strip_suffix(rest)?, value, rest.strip_prefix(value)?])
 }
 
 /// The fields of an approver that have been read so far.

@@ -175,8 +175,8 @@ impl SigningJob {
         let approval = self.updated_approval_file(&out)?;
         write(&out, signature)?;
         let mut written = format!("Signature written to {out}\n");
-        if let Some((path, text)) = approval {
-            write(path, text.as_bytes())?;
+        if let Some((path, content)) = approval {
+            write(path, &content)?;
             written.push_str(&format!("Approval written to {path}\n"));
         }
         Ok(written)
@@ -217,9 +217,9 @@ impl SigningJob {
         }
     }
 
-    /// Returns the approval file's path, and its text with the signature file `out` added. If the approver is already
-    /// listed, `out` replaces the earlier signature. Returns `None` if the job has no approval file.
-    fn updated_approval_file(&self, out: &str) -> Result<Option<(&str, String)>, SignError> {
+    /// Returns the approval file's path, and its content with the signature file `out` added. If the approver is
+    /// already listed, `out` replaces the earlier signature. Returns `None` if the job has no approval file.
+    fn updated_approval_file(&self, out: &str) -> Result<Option<(&str, Vec<u8>)>, SignError> {
         let Some((path, approver)) = &self.approval else { return Ok(None) };
         let approver = Approver { file: out.to_owned(), ..approver.clone() };
         let invalid = |error| SignError::Approvals(path.clone(), error);
@@ -230,24 +230,22 @@ impl SigningJob {
             // A stream, such as `/dev/stdout`, has no earlier approvals, and is treated like a new file.
             Err(error) if matches!(error, AccessError::NotAFile) || is_new => {
                 let file = ApprovalFile { token_file: self.file.clone(), approvers: vec![approver] };
-                return Ok(Some((path, file.to_text())));
+                return Ok(Some((path, file.to_text().into_bytes())));
             }
             Err(error) => return Err(invalid(error.into())),
         };
-        let mut file = ApprovalFile::parse(&text).map_err(invalid)?;
+        let file = ApprovalFile::parse(&text).map_err(invalid)?;
         if !is_same(&file.token_file, &self.file) {
             let path = path.clone();
             let token_file = file.token_file;
             return Err(SignError::OtherTokens { path, token_file, file: self.file.clone() });
         }
-        if let Some(earlier) = file.approvers.iter_mut().find(|earlier| earlier.is_same_user(&approver)) {
-            *earlier = approver;
-            return Ok(Some((path, file.to_text())));
-        }
-        if file.approvers.len() >= MAX_APPROVALS {
+        let is_listed = file.approvers.iter().any(|earlier| earlier.is_same_user(&approver));
+        if !is_listed && file.approvers.len() >= MAX_APPROVALS {
             return Err(SignError::Full(path.clone()));
         }
-        Ok(Some((path, ApprovalFile::with_approver(&text, &approver).map_err(invalid)?)))
+        let updated = ApprovalFile::with_approver(&text, &approver).map_err(invalid)?;
+        Ok(Some((path, text.encode(&updated))))
     }
 }
 

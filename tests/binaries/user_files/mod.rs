@@ -1,5 +1,6 @@
 //! How all programs read and write their users' files.
 
+mod comments;
 mod misspelled_config;
 mod numbered_copies;
 mod output_files;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::backup::Backup;
 use super::clone::fill_member;
+use super::comments::keep_copy_unless_plain;
 use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
 use super::pki::CaChoice;
 use crate::storage::directory::{CLUSTER_NAME, DirectoryError, SETTINGS, read_settings};
@@ -74,7 +75,9 @@ pub fn set_members(directory: &Path, members: &[Member]) -> Result<(), MembersEr
         return Ok(());
     }
     let settings = Settings { members: members.to_vec(), ..settings };
-    Ok(replace_json(&directory.join(SETTINGS), &settings)?)
+    let path = directory.join(SETTINGS);
+    keep_copy_unless_plain(&path)?;
+    Ok(replace_json(&path, &settings)?)
 }
 
 /// Assigns an HSM to the cluster with this name, effective from the HSM's next start. A cluster's name is a string of

@@ -19,6 +19,7 @@ pub mod backup;
 mod client_ca;
 pub mod client_files;
 pub mod clone;
+mod comments;
 pub mod copy;
 pub mod direct_clone;
 mod foreign_hsms;

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+use super::comments::keep_copy_unless_plain;
 use crate::storage::directory::{CONFIG, PKCS11_CONFIG};
 use crate::storage::private_files::{WriteError, replace_shared_json};
 use files::{ReadError, config, unreadable};
@@ -30,7 +31,7 @@ pub enum EditError {
 }
 
 /// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings are
-/// preserved.
+/// preserved, and a file with comments is kept as a copy.
 pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
     // Each file has its list of servers at a different JSON pointer.
     for (name, pointer) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
@@ -40,10 +41,14 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
         }
         let text = files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path))?;
         let invalid = |reason| EditError::Invalid(path.clone(), reason);
-        let (mut config, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
+        let (previous, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
+        let mut config = previous.clone();
         let servers = config.pointer_mut(pointer).and_then(Value::as_array_mut);
         edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
-        replace_shared_json(&path, &config)?;
+        if config != previous {
+            keep_copy_unless_plain(&path)?;
+            replace_shared_json(&path, &config)?;
+        }
     }
     Ok(())
 }
