@@ -173,6 +173,36 @@ fn only_members_without_a_tunnel_are_called_missing() {
 }
 
 #[test]
+fn each_disabled_tunnel_excuses_one_missed_member() {
+    let family = Family::start();
+    let lines = "createUser CU carol crypto123\ndeleteUser CU carol";
+    let entry = |address: SocketAddr, enable: &str| {
+        let trust = json!({ "owner_cert_path": family.clusters[0].path("customerCA.crt") });
+        json!({ "hostname": address.ip(), "port": address.port(), "enable": enable, "e2e_encryption": trust })
+    };
+    let tunnels = Tunnels::to(&family, &[0, 1, 2, 3]);
+    let tunnel = |hsm: usize, enable| entry(([127, 0, 0, 1], tunnels.all[hsm].port).into(), enable);
+    let direct = |hsm, enable| entry(address(&family, hsm), enable);
+
+    for (servers, missed, code) in [
+        (vec![tunnel(0, "yes"), tunnel(1, "no")], &[1][..], 0),
+        (vec![tunnel(0, "yes"), tunnel(1, "no"), tunnel(2, "yes"), tunnel(3, "no")], &[1, 3], 0),
+        (vec![tunnel(0, "yes"), tunnel(1, "no"), direct(2, "yes"), direct(3, "no")], &[1], 0),
+        (vec![tunnel(0, "yes"), tunnel(1, "no"), tunnel(2, "yes")], &[1, 3], 4),
+        // These disabled entries are known to stand for no missed member.
+        (vec![tunnel(0, "yes"), tunnel(0, "no")], &[1], 4),
+        (vec![tunnel(0, "yes"), direct(2, "yes"), direct(3, "no")], &[1], 4),
+        (vec![direct(0, "yes"), tunnel(3, "no")], &[1], 4),
+    ] {
+        fs::write(&tunnels.config, json!({ "servers": servers }).to_string()).unwrap();
+        let log = tunnels.play(&[], lines).with_code(code).stderr;
+        let of_deletion: String =
+            log.lines().filter(|line| line.contains("deleteUser was not done")).collect();
+        assert_eq!(named_in(&family, &of_deletion), missed, "{log}");
+    }
+}
+
+#[test]
 fn a_member_stays_known_while_its_tunnel_is_down() {
     let family = Family::start();
     let mut tunnels = Tunnels::to(&family, &[0, 1]);

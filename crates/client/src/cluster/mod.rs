@@ -52,6 +52,7 @@ mod home;
 mod identity;
 mod login;
 mod members;
+mod missed;
 mod pending;
 mod request;
 mod request_log;
@@ -88,13 +89,13 @@ pub use home::covers;
 pub use identity::MixedClustersError;
 pub use login::LoggedInUser;
 pub use members::{DiscoveryError, authenticated_members, authenticated_members_of, members};
+pub use missed::{MissedMembers, missed_by_commit};
 pub use pending::PendingServers;
 pub use request::{PrepareError, PreparedRequest};
 pub use result::{ServerError, ServerResult};
 pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
 pub use unlisted::{
-    Clusters, Peers, UnlistedMembers, all_unlisted, missed_by_commit, peers, peers_of_each, unlisted,
-    with_all_members,
+    Clusters, Peers, UnlistedMembers, all_unlisted, peers, peers_of_each, unlisted, with_all_members,
 };
 pub use users::{authenticated_users, authenticated_users_uncounted};
 

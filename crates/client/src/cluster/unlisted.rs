@@ -97,31 +97,6 @@ pub async fn all_unlisted(cluster: &mut Cluster, config: &Config) -> Vec<Unliste
     unlisted
 }
 
-/// Returns the members that have missed a change of users or settings, or the deletion of a key, because the
-/// configuration lacks them. Call this right after the commit, with the servers that have made the change. Their
-/// responses have listed the members.
-pub async fn missed_by_commit(
-    cluster: &mut Cluster,
-    config: &Config,
-    done: &[usize],
-) -> Vec<(usize, Member)> {
-    let list = |number: &usize| Some((*number, cluster.servers().get(*number)?.notice()?.members.clone()?));
-    let mut lists: Vec<_> = done.iter().filter_map(list).collect();
-    lists.dedup_by(|(one, own), (other, others)| {
-        own == others && in_same_cluster(cluster, *one, *other) == Some(true)
-    });
-
-    let mut missed: Vec<(usize, Member)> = Vec::new();
-    for (source, members) in lists {
-        for member in missing_members(cluster, config, source, &members).await.0 {
-            if !missed.iter().any(|(_, known)| *known == member) {
-                missed.push((source, member));
-            }
-        }
-    }
-    missed
-}
-
 /// The other members of a server's cluster.
 #[derive(Default)]
 pub struct Peers {
@@ -233,7 +208,7 @@ impl Dial {
 
 /// Returns the members of the cluster of server `source` that no entry of the configuration names, and that no server
 /// has led to.
-async fn missing_members(
+pub(super) async fn missing_members(
     cluster: &mut Cluster,
     config: &Config,
     source: usize,
@@ -281,7 +256,7 @@ fn node_id(server: &Server) -> Option<u32> {
 }
 
 /// Returns whether two servers have last led to the same cluster. Returns `None` if either was never reached.
-fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> {
+pub(super) fn in_same_cluster(cluster: &Cluster, one: usize, other: usize) -> Option<bool> {
     let latest = |number: usize| cluster.servers().get(number)?.history.latest.as_ref();
     Some(latest(one)?.cluster == latest(other)?.cluster)
 }
@@ -325,7 +300,7 @@ async fn missing_from_config(
 
 /// Returns the members that have the port of an entry, and one of the addresses of its host name. There are none if the
 /// entry has an IP address instead of a name, or if the name cannot be resolved.
-async fn members_with_name(entry: &ServerConfig, members: &[Member]) -> Vec<Member> {
+pub(super) async fn members_with_name(entry: &ServerConfig, members: &[Member]) -> Vec<Member> {
     if entry.hostname.parse::<IpAddr>().is_ok() {
         return Vec::new();
     }

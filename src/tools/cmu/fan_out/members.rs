@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::tools::cmu::Session;
 use crate::tools::sdk3::format_address;
-use client::cluster::{UnlistedMembers, all_unlisted, missed_by_commit};
+use client::cluster::{MissedMembers, UnlistedMembers, all_unlisted};
 use files::config::Config;
 use protocol::device::Member;
 
@@ -30,15 +30,22 @@ pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, do
     }
 
     let config = session.config.clone().unwrap_or_else(|| session.cluster.addresses());
-    let missed = session.wait(async |cluster, _| missed_by_commit(cluster, &config, done).await);
-    for (source, member) in &missed {
-        session.tally.note_missed_member(format!(
-            "{command} was not done on {}, which is in the cluster of server {source} but not in the configuration; \
-             start the console with --all-members, and repeat the command on that server",
-            format_address(&member.hostname, member.port)
-        ));
+    let missed = session.wait(async |cluster, _| MissedMembers::of_commit(cluster, &config, done).await);
+    for (source, member) in &missed.members {
+        let address = format_address(&member.hostname, member.port);
+        let fact = format!("{command} was not done on {address}, which is in the cluster of server {source}");
+        if missed.are_disabled {
+            session
+                .console
+                .warn(&format!("{fact}; a disabled entry of the configuration is taken to stand for it"));
+        } else {
+            session.tally.note_missed_member(format!(
+                "{fact} but not in the configuration; start the console with --all-members, and repeat the command on \
+                 that server"
+            ));
+        }
     }
-    record_unlisted(session, missed.iter().map(|(_, member)| member));
+    record_unlisted(session, missed.members.iter().map(|(_, member)| member));
 }
 
 /// Adds members to the command's JSON object, if there are any.
