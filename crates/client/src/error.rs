@@ -5,6 +5,7 @@ use std::fmt;
 use crate::cluster::{MixedClustersError, PrepareError, ServerError};
 use crate::input_error::InputError;
 use protocol::Refusal;
+use protocol::key::FindKeys;
 
 /// The error of a call to a [`Client`](crate::Client) or a [`Connection`](crate::Connection).
 #[derive(Debug, thiserror::Error)]
@@ -89,12 +90,34 @@ impl Missed {
     ///
     /// Fails if the search has missed two or more HSMs.
     pub fn confirm_absence(self) -> Result<(), Error> {
-        match self.0.len() {
-            0 => {}
-            1 => tracing::warn!("a search found no key, but not every HSM took part: {self}"),
-            _ => return Err(Error::Unreachable(self)),
+        if self.0.len() >= 2 {
+            return Err(Error::Unreachable(self));
         }
+        self.warn_of_empty_result();
         Ok(())
+    }
+
+    /// Accepts the empty result of a search for token keys that has missed these HSMs.
+    ///
+    /// An application that does not find a key by its label or ID goes on to create that key, so such a search must
+    /// [confirm the absence](Self::confirm_absence). Any other search is a listing, which may be incomplete whether or
+    /// not it is empty. For example, Java's SunPKCS11 lists the secret keys before it signs with a private key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the search names a key, and has missed two or more HSMs.
+    pub fn accept_empty_result(self, search: &FindKeys) -> Result<(), Error> {
+        if search.label.is_some() || search.id.is_some() {
+            return self.confirm_absence();
+        }
+        self.warn_of_empty_result();
+        Ok(())
+    }
+
+    fn warn_of_empty_result(&self) {
+        if !self.0.is_empty() {
+            tracing::warn!("a search found no key, but not every HSM took part: {self}");
+        }
     }
 
     /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, returns

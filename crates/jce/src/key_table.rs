@@ -175,7 +175,7 @@ impl KeyTable {
 
     /// Returns the user's token keys and this login's session keys that match.
     ///
-    /// If nothing is found, the search fails unless it can [confirm the absence](client::Missed::confirm_absence).
+    /// If nothing is found, the search fails unless that result [can be accepted](client::Missed::accept_empty_result).
     pub(crate) fn find(
         &self,
         client: &Client,
@@ -216,7 +216,12 @@ impl KeyTable {
 
         if found.is_empty() {
             outage.map_or(Ok(()), Err)?;
-            missed.confirm_absence()?;
+            // A handle names a key too, but is no part of the search that the HSMs get.
+            if criteria.handle.is_some() {
+                missed.confirm_absence()?;
+            } else {
+                missed.accept_empty_result(&criteria.for_token_keys())?;
+            }
         }
         Ok(found.into_values().collect())
     }

@@ -145,9 +145,10 @@ impl Slot {
             }
         }
         found.extend(self.find_session_keys(criteria)?);
-        // An application takes an empty result to mean that it has to create the key.
-        if found.is_empty() {
-            missed.confirm_absence()?;
+        if found.is_empty()
+            && let Some(search) = criteria.for_token_keys()
+        {
+            missed.accept_empty_result(search)?;
         }
         Ok(found)
     }

@@ -25,6 +25,29 @@ fn an_empty_search_fails_if_it_has_missed_two_hsms() {
 }
 
 #[test]
+fn jarsigner_works_while_two_of_four_hsms_are_down() {
+    needs!("engine", "java", "pkcs11-tool");
+    on_lasting_cluster(
+        4,
+        r#"export CLOUDHSM_CONFIG_FILENAME=prod/cloudhsm-pkcs11.cfg PKCS11_MODULE_PATH=$LIBRARY
+        p11 --keypairgen --key-type EC:secp256r1 --id 01 --label web --private --usage-sign
+        openssl req -new -x509 -subj /CN=web -outform DER -out web.der -engine pkcs11 -keyform engine \
+            -key 'pkcs11:object=web;type=private;pin-value=alice:crypto12'
+        p11 --write-object web.der --type cert --id 01 --label web
+        printf 'name = CloudHSM\nlibrary = %s\nslotListIndex = 0\n' "$LIBRARY" > java.cfg
+        jar --create --file app.jar java.cfg
+
+        hsmd stop prod/hsm2; hsmd stop prod/hsm3
+        for _ in 1 2; do
+            jarsigner -keystore NONE -storetype PKCS11 -addprovider SunPKCS11 -providerArg java.cfg \
+                -storepass alice:crypto12 app.jar web
+        done
+        ends 0 'jar verified' jarsigner -verify app.jar
+        ends 1 CKR_DEVICE_ERROR p11 --sign --mechanism ECDSA --id 02 --input-file java.cfg"#,
+    );
+}
+
+#[test]
 fn a_user_is_not_called_absent_while_a_server_could_not_be_asked() {
     on_lasting_cluster(
         2,

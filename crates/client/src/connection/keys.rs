@@ -66,16 +66,15 @@ impl Connection {
     ///
     /// # Errors
     ///
-    /// If no member has searched, or if nothing is found although [too many members](Missed::confirm_absence) were
-    /// missed.
+    /// If no member has searched, or if nothing is found and that result [cannot be
+    /// accepted](Missed::accept_empty_result).
     pub async fn find(&mut self, search: &SearchKeys) -> Result<Vec<Key>, Error> {
         let (keys, missed) = self.search(search).await?;
-        let is_for_session_keys = match search {
-            SearchKeys::Usable(find) | SearchKeys::Held(find) => find.lifetime == Some(Lifetime::Session),
-            SearchKeys::All => false,
-        };
-        if keys.is_empty() && !is_for_session_keys {
-            missed.confirm_absence()?;
+        if keys.is_empty()
+            && let SearchKeys::Usable(find) | SearchKeys::Held(find) = search
+            && find.lifetime != Some(Lifetime::Session)
+        {
+            missed.accept_empty_result(find)?;
         }
         Ok(keys)
     }

@@ -20,8 +20,10 @@ import com.amazonaws.cloudhsm.jce.jni.exception.InternalException;
 import com.amazonaws.cloudhsm.jce.jni.exception.ProviderException;
 import com.amazonaws.cloudhsm.jce.jni.exception.ProviderInitializationException;
 import com.amazonaws.cloudhsm.jce.provider.CloudHsmProvider;
+import com.amazonaws.cloudhsm.jce.provider.KeyStoreWithAttributes;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyAttribute;
 import com.amazonaws.cloudhsm.jce.provider.attributes.KeyPairAttributesMap;
+import com.amazonaws.cloudhsm.jce.provider.attributes.KeyReferenceSpec;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
 import java.security.KeyStore;
@@ -40,6 +42,18 @@ class OutageTest {
   @AfterEach
   void endFaults() throws Exception {
     run("hsmd fault server all is back");
+  }
+
+  @Test
+  void onlyASearchThatNamesAKeyMustConfirmItsAbsence() throws Exception {
+    KeyStoreWithAttributes store = keyStore(logIn(new CloudHsmProvider()));
+    run("hsmd fault server 1 is down");
+    run("hsmd fault server 2 is down");
+    assertEquals(List.of(), store.getKeys(attributes(KeyAttribute.SIZE, 1)));
+    assertThrows(ProviderException.class, () -> store.getKey("absent", null));
+    assertThrows(
+        ProviderException.class, () -> store.getKeys(attributes(KeyAttribute.ID, bytes(9))));
+    assertThrows(ProviderException.class, () -> store.getKey(KeyReferenceSpec.getInstance(5)));
   }
 
   @Test
