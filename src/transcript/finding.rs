@@ -275,7 +275,7 @@ pub(crate) enum FindingKind {
     UnusualSpace,
     #[error(
         "warning: this line looks like a step, but is outside a code block, and does not run; put it in a fenced block, \
-         or reword it"
+         or put it in backticks to make it prose"
     )]
     LikeStep,
     #[error(

@@ -80,7 +80,7 @@ pub(super) fn elements(file: &[&str]) -> Vec<Element> {
         if let Some(finding) = stray::find(line, Place::Yaml) {
             elements.push(Element::Strays(
                 index,
-                vec![Stray { index, finding: Some(stray::softened_unless_certain(line, finding)) }],
+                vec![Stray { index, finding: stray::softened_unless_certain(line, finding) }],
             ));
         } else if is_unread_directive(line) {
             elements.push(Element::UnreadDirective(index));

@@ -49,7 +49,8 @@ pub(super) enum Element {
 /// A line outside code blocks that looks like a step.
 pub(super) struct Stray {
     pub(super) index: usize,
-    /// An error or a warning. `None` in a heading or a table, which only mention commands.
+    /// An error or a warning. `None` if the line is prose after all, or is in a heading or a table, which only mention
+    /// commands.
     pub(super) finding: Option<FindingKind>,
 }
 

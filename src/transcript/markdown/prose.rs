@@ -104,7 +104,7 @@ fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
             }
             (None, _) => return None,
             (Some(error), Context::Preformatted) => Some(error),
-            (Some(error), Context::Text) => Some(stray::softened_unless_certain(line, error)),
+            (Some(error), Context::Text) => stray::softened_unless_certain(line, error),
             (Some(_), Context::Heading | Context::Table) => None,
         };
         Some(Stray { index, finding })

@@ -52,10 +52,12 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
     (is_prompt && resembles_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
 }
 
-/// Turns the error for a line of prose into a warning, unless the line is certainly a step. Sentences and menus can
-/// begin like a prompt, but do not go on with a whole valid command. `Command:` is so common in prose that it always
-/// gets only the warning.
-pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> FindingKind {
+/// Judges a line of prose that has this error. Sentences and menus can begin like a prompt, so the error stays only if
+/// a whole valid command follows. `Command:` is so common in prose that it never gets the error.
+///
+/// Any other line gets a warning if it has a directive, or if a command follows its prompt. A line that begins with
+/// inline code gets no warning, so that an author can mark it as prose.
+pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Option<FindingKind> {
     let line = without_markers(line);
     let is_whole = |text: &str| {
         let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };
@@ -65,9 +67,18 @@ pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Finding
             tool => [tool, Tool::Cmu].into_iter().any(|tool| accepts_with_samples(tool, typed)),
         }
     };
-    let is_step =
-        is_whole(&line.replace('`', "")) || leading_code(line).is_some_and(|(span, _)| is_whole(span));
-    if is_step { error } else { FindingKind::LikeStep }
+    if is_whole(&line.replace('`', "")) || leading_code(line).is_some_and(|(span, _)| is_whole(span)) {
+        return Some(error);
+    }
+
+    let typed = if let FindingKind::MisspeltPrompt { written, .. } = &error {
+        line.strip_prefix(written)
+    } else {
+        command(line).map(|(_, typed)| typed)
+    };
+    // A line without a prompt has its error because it is a directive.
+    let is_like_step = typed.is_none_or(|typed| resembles_command(typed.trim_start_matches(['>', ' '])));
+    (is_like_step && leading_code(line).is_none()).then_some(FindingKind::LikeStep)
 }
 
 /// Splits a line into the inline code with which it begins, and the rest.
@@ -88,11 +99,18 @@ pub(super) fn find(line: &str, place: Place) -> Option<FindingKind> {
         .find_map(|(line, _)| step_at_start(without_markers(line), place))
 }
 
-/// Returns whether a text is a valid command, or begins with a name that is no ordinary word. Accepts the incomplete
-/// `deleteUser CU`; rejects `server is down`.
+/// Returns whether a text is a command, perhaps an incomplete one. Some commands are named by ordinary words, so these
+/// count only if they are valid, or have an option or a placeholder. Accepts `deleteU CU` and `user delete --role`;
+/// rejects `server is down` and `Help`.
 fn resembles_command(text: &str) -> bool {
-    let is_unusual = |name: &str| name.contains(char::is_uppercase);
-    named_tool(text).is_some_and(|tool| tool.accepts(text) || tool.command(text).is_some_and(is_unusual))
+    let mut words = text.split_whitespace();
+    let is_unusual = words.next().is_some_and(|name| name.chars().skip(1).any(char::is_uppercase));
+    let is_argument = |word: &str| word.starts_with(['-', '<']) && word.contains(char::is_alphabetic);
+    if is_unusual {
+        return Tool::intended(text).is_some();
+    }
+    named_tool(text)
+        .is_some_and(|tool| tool.accepts(text.trim_end().trim_end_matches('.')) || words.any(is_argument))
 }
 
 /// Returns the error for a line that begins with a prompt, perhaps misspelt, and goes on like a command. After

@@ -19,9 +19,15 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
         ("<table>\n<tr><td>\naws-cloudhsm> listUsers\n</td></tr>\n</table>", 0, false),
         ("Step | Who\n--- | ---\naws-cloudhsm> listUsers | anyone", 0, false),
         ("| Step |\n| --- |\n| <pre>aws-cloudhsm> listUsers</pre> |", 0, false),
-        ("1. AWS CloudHSM > Clusters > Backups", 2, true),
-        ("Server 0 > Server 1 is the direction", 2, true),
-        ("The console shows\naws-cloudhsm> when it has connected.", 2, true),
+        ("1. AWS CloudHSM > Clusters > Backups: note the newest one.", 0, false),
+        ("AWS CloudHSM > Help", 0, false),
+        ("Server 0 > Server 1 is the direction", 0, false),
+        ("The console shows\naws-cloudhsm> when it has connected.", 0, false),
+        ("Command: verify that the backup exists", 0, false),
+        ("aws_cloudhsm> deleteUser CU bob", 2, true),
+        ("server 0> deleteU CU bob", 2, true),
+        ("aws-cloudhsm deleteUser CU <user name>", 2, true),
+        ("aws-cloudhsm > user delete --username bob", 2, true),
         ("Command: findKey", 2, true),
         ("aws-cloudhsm> deleteUser", 2, true),
         ("#! server 1 is down", 2, true),
@@ -36,6 +42,10 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
     ] {
         let report = Page::with(&format!("{GOOD}{text}")).report(&[], code);
         assert_eq!(report.contains("warning: this line looks like a step"), warns, "{text}\n{report}");
+        if warns {
+            assert_has(&report, "backticks to make it prose");
+            Page::with(&format!("{GOOD}`{text}`")).report(&[], 0);
+        }
     }
 }
 
