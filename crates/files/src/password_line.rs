@@ -13,6 +13,7 @@ use super::AccessError;
 use super::access_log::note_descriptor;
 use super::decoder::{Decoder, valid_line};
 use super::descriptor::refuse_unless_inherited;
+use super::pipe::await_data;
 
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
@@ -62,7 +63,7 @@ fn next_line(mut file: File) -> Result<Zeroizing<String>, AccessError> {
     let mut length = 0;
     // Read unbuffered, so that the next reader of the same pipe gets the next line.
     let mut byte = Zeroizing::new([0]);
-    while !line.ends_with('\n') && file.read(&mut *byte)? > 0 {
+    while !line.ends_with('\n') && read_blocking(&mut file, &mut *byte)? > 0 {
         if length > MAX_LINE {
             return Err(AccessError::TooLarge(MAX_LINE as u64));
         }
@@ -77,6 +78,17 @@ fn next_line(mut file: File) -> Result<Zeroizing<String>, AccessError> {
         return Err(AccessError::Empty);
     }
     Ok(Zeroizing::new(line.to_owned()))
+}
+
+/// Reads from a file, and waits for data even if the program that passed the descriptor has made it non-blocking. That
+/// mode is shared with the other program, so it must not be changed.
+fn read_blocking(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
+    loop {
+        match file.read(buffer) {
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => await_data(file)?,
+            result => return result,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -76,7 +76,7 @@ pub(crate) fn read(path: &Path, limit: u64) -> Result<Vec<u8>, AccessError> {
 
 /// Waits until a pipe is readable, or a signal arrives. The signals that only announce an event, such as the `fg` after
 /// Ctrl-Z, must not end the wait, so this thread blocks them meanwhile.
-fn await_data(pipe: &File) -> io::Result<()> {
+pub(crate) fn await_data(pipe: &File) -> io::Result<()> {
     let earlier_mask = (SIGCHLD | SIGCONT | SIGWINCH).thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
     let polled = poll(&mut [PollFd::new(pipe, PollFlags::IN)], None);
     earlier_mask.thread_set_mask()?;

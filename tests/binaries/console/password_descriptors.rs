@@ -85,3 +85,16 @@ fn a_command_that_is_not_valid_text_consumes_its_line() {
     assert_eq!(log.matches("One line of -fd 3 was skipped").count(), 1, "{log}");
     cluster.play("loginHSM CU bob third123\n").with_code(0);
 }
+
+#[test]
+fn a_non_blocking_pipe_is_awaited() {
+    let cluster = Cluster::activated(1);
+    let _daemon = cluster.run();
+    write_script(&cluster, "findAllKeys 0 0 started\ncreateUser CU bob -fd 3");
+
+    // `dd` leaves the pipe non-blocking. The line comes in parts, once the script has reached the command before it.
+    let writer = "until [ -e started ]; do sleep 0.1; done; printf first; sleep 0.1; echo 123";
+    bash(&cluster, &format!("{{ dd iflag=nonblock count=0 <&3 && console -f script; }} 3< <({writer})"))
+        .with_code(0);
+    cluster.play("loginHSM CU bob first123\n").with_code(0);
+}
