@@ -352,7 +352,11 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
     descriptor::refuse_unless_inherited(path.as_ref())?;
     access_log::note_write(path.as_ref());
-    let (path, staged) = stage_write(path.as_ref(), content, readers)?;
+    let named = path.as_ref();
+    let (path, staged) = stage_write(named, content, readers)?;
+    if path != named && !staged.is_stream() {
+        rehearsal::note_written(named);
+    }
 
     if scratch::must_keep_old_file(&path, &staged, readers) {
         // The old file may hold a key. If it already has the new content, it needs no copy, but it must not be
@@ -378,6 +382,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
 ///
 /// Fails if a write is certain to fail.
 pub fn check_write(path: &str) -> Result<(), AccessError> {
+    descriptor::refuse_unless_inherited(Path::new(path))?;
     // Staging a write to standard output would enter it in the access log, although nothing has been written.
     if standard_stream::leads_to_stdout(Path::new(path)) && scratch::stdout_rule() != StdoutRule::Refuse {
         return Ok(());
@@ -406,7 +411,6 @@ pub const BACKUP_MAGIC: &[u8; 7] = b"CHSMBAK";
 
 /// Prepares a [`write`](write()). Also returns the path to which the thread's [`Protection`] directs that write.
 fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf, StagedFile), AccessError> {
-    let named = path;
     let mut path = scratch::path_to_write(path);
     if standard_stream::leads_to_stdout(&path) {
         let rule = scratch::stdout_rule();
@@ -418,9 +422,6 @@ fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf
     let target = if is_descriptor_path(&path) { path.clone() } else { resolve_own_links(&path)? };
     replace::check_writable(&target)?;
     let staged = StagedFile::at(target, content, readers, replace::NEW_MODE)?;
-    if path != named && !staged.is_stream() {
-        rehearsal::note_written(named);
-    }
     Ok((path, staged))
 }
 

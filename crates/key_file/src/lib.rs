@@ -29,7 +29,7 @@ use fake_pem::Reference;
 use files::{AccessError, DamagedPem, first_pem_block, read};
 use protocol::key::{KeyHandle, KeyType};
 
-pub use overwrite::{check_referable, check_replaceable, write};
+pub use overwrite::{check_referable, check_replaceable, check_replaceable_by, write};
 pub use pem_text::encode;
 pub use unsupported::UnsupportedKeyError;
 

@@ -47,16 +47,37 @@ pub fn check_replaceable(path: &str, new: &[u8]) -> Result<(), AccessError> {
     let Some(old) = content_at_risk(Path::new(path)).filter(|old| **old != new) else { return Ok(()) };
     let new_keys: Vec<_> =
         private_blocks(path, new).unwrap_or_default().into_iter().flat_map(parse_block).collect();
+    check_keys(path, &old, |key| new_keys.iter().any(|(new, _)| is_same_key(key, new)))
+}
+
+/// Checks that a file has no private key other than the key in the HSMs that has these attributes. Only their public
+/// numbers are compared, so a command can check the file before it exports that key.
+///
+/// # Errors
+///
+/// Fails if the file has another private key, or one whose public number is unknown.
+pub fn check_replaceable_by(path: &str, key: &Attributes) -> Result<(), AccessError> {
+    let Some(old) = content_at_risk(Path::new(path)) else { return Ok(()) };
+    // For an EC key, the field `modulus` has the point.
+    let public = match key.modulus.as_deref() {
+        Some(point) if key.key_type == KeyType::Ec => x_of_point(point),
+        modulus => modulus.map(<[u8]>::to_vec),
+    };
+    check_keys(path, &old, |old| public.is_some() && numbers(old).is_some_and(|(own, _)| own == public))
+}
+
+/// Checks that each private key in a file's content is a reference, or is a key that the new content keeps.
+fn check_keys(path: &str, content: &[u8], is_kept: impl Fn(&PrivateKey) -> bool) -> Result<(), AccessError> {
     let is_replaceable = |block| match parse_block(block) {
         Ok((_, Some(_reference))) => true,
-        Ok((key, None)) => new_keys.iter().any(|(new, _)| is_same_key(&key, new)),
+        Ok((key, None)) => is_kept(&key),
         // An encrypted key, or one of another kind, cannot be compared.
         Err(_) => false,
     };
 
     // A damaged block may still be somebody's only copy of a key.
     let loses_nothing =
-        private_blocks(path, &old).is_some_and(|blocks| blocks.into_iter().all(is_replaceable));
+        private_blocks(path, content).is_some_and(|blocks| blocks.into_iter().all(is_replaceable));
     if loses_nothing { Ok(()) } else { Err(AccessError::PrivateKey) }
 }
 
@@ -101,6 +122,10 @@ fn x_coordinate(key: &EcPrivateKey<'_>) -> Option<Vec<u8>> {
         Some(point) => point.to_vec(),
         None => [&ECDH_P256, &ECDH_P384, &ECDH_P521].into_iter().find_map(compute)?.as_ref().to_vec(),
     };
+    x_of_point(&point)
+}
+
+fn x_of_point(point: &[u8]) -> Option<Vec<u8>> {
     match point.split_first()? {
         (4, x_and_y) => x_and_y.get(..x_and_y.len() / 2).map(<[u8]>::to_vec),
         (_, x) => Some(x.to_vec()),

@@ -22,10 +22,11 @@ use client::transport::{
     ExportError, MECHANISM as TRANSPORT_MECHANISM, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
     export_key, unwrap_value, wrap_value,
 };
-use files::{Readers, is_same, metadata_to_replace, read};
-use key_file::write;
+use files::{Readers, check_write, is_same, metadata_to_replace, read};
+use key_file::{check_replaceable_by, write};
 use protocol::attribute::{Attributes, ReadAttributes};
-use protocol::key::{KeyClass, KeyHandle, KeyType};
+use protocol::key::{DescribeKey, KeyClass, KeyHandle, KeyType};
+use protocol::key_properties::ReadKeyProperties;
 use protocol::wrap::{UnwrapKey, WrappedBytes};
 use protocol::{Operation, SecretBytes};
 
@@ -58,12 +59,19 @@ pub(super) struct Export {
 
 impl Export {
     /// Exports the key's value, and prints the result line of each step that an HSM performs. The caller writes the
-    /// value to `out`.
-    pub(super) fn value(&self, session: &mut Session<'_>) -> Result<SecretBytes, Stop> {
+    /// value to `out`. `key` has the key's attributes, if an HSM has described it.
+    pub(super) fn value(
+        &self,
+        session: &mut Session<'_>,
+        key: Option<&Attributes>,
+    ) -> Result<SecretBytes, Stop> {
         session.result.record_origin(Origin::Key(self.handle));
         // An export may use up other users' approvals. Check the file first, so that they are not spent on a key that
         // cannot be written.
         check_writable(&self.out)?;
+        if key.is_none_or(|key| check_replaceable_by(&self.out, key).is_err()) {
+            check_before_approvals(session, &self.out, &[self.handle, self.wrapping])?;
+        }
         if let Some(path) = &self.wrapping_key_file {
             check_distinct("-out", &self.out, path)?;
         }
@@ -237,13 +245,35 @@ pub(super) fn check_writable(path: &str) -> Result<(), Stop> {
 /// Checks that a file can be written at `path`. Unlike [`check_writable`], this rejects [`NULL_DEVICE`], so it suits
 /// data that must not be discarded.
 pub(super) fn check_savable(path: &str) -> Result<(), Stop> {
-    metadata_to_replace(path).map(|_| ()).map_err(|reason| write_error(path, &reason))
+    metadata_to_replace(path).and_then(|_| check_write(path)).map_err(|reason| write_error(path, &reason))
 }
 
 /// Checks that `path` has no private key. A command whose result is never a private key calls this before it consumes
 /// an approval, or writes another file.
 pub(super) fn check_no_private_key(path: &str) -> Result<(), Stop> {
     key_file::check_replaceable(path, &[]).map_err(|reason| write_error(path, &reason))
+}
+
+/// Like [`check_no_private_key`], for a result that may be the very key that the file has. Only that result can tell.
+/// So unless one of the command's `keys` needs approvals, the command goes on, and the write decides.
+pub(super) fn check_before_approvals(
+    session: &mut Session<'_>,
+    path: &str,
+    keys: &[KeyHandle],
+) -> Result<(), Stop> {
+    match check_no_private_key(path) {
+        Err(refusal) if keys.iter().any(|key| needs_approvals(session, *key)) => Err(refusal),
+        Ok(()) | Err(_) => Ok(()),
+    }
+}
+
+/// Returns whether any HSM says that a key needs approvals, for its use or for its management.
+fn needs_approvals(session: &mut Session<'_>, handle: KeyHandle) -> bool {
+    let descriptions = session.query(DescribeKey { handle }).into_iter();
+    let properties = session.query(ReadKeyProperties { handle }).into_iter();
+    let m_values = descriptions.filter_map(|(_, key)| Some(key.ok()?.m_value));
+    let use_quorums = properties.filter_map(|(_, key)| key.ok()?.use_quorum);
+    m_values.chain(use_quorums).any(|approvers| approvers > 1)
 }
 
 /// Checks that writing to `path`, the value of `option`, would not overwrite `other`, which is a file that the same

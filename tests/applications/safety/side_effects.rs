@@ -142,6 +142,49 @@ fn no_output_replaces_another_private_key() {
 }
 
 #[test]
+fn an_output_file_is_refused_before_an_approval_is_spent() {
+    // `spend SERVICE KEY COMMAND GOOD BAD…` gets one approval, and runs the command with each bad file, and then with
+    // the good one. The last command succeeds only if the approval is left.
+    let script = r#"spend() {
+            rm -f input t approval; mkfifo input
+            key_mgmt_util prod < input > session 2> errors & local session=$!
+            exec 3> input
+            printf 'loginHSM -u CU -s alice -p crypto12\ngetToken -s %s -k %s -f t\n' $1 $2 >&3
+            until [ -s t ]; do sleep 0.05; done
+            for name in alice bob; do
+                cloudhsm_mgmt_util sign --approver $name --key $name.pem --approval approval t
+            done
+            echo 'approveToken -f approval' >&3
+            for file in "${@:5}" "$4"; do echo "$3 $file" >&3; done
+            exec 3>&-
+            wait $session || :
+            cat session errors >&2
+            [ "$(grep --count 'Failed to write to the file' session)" -eq $(($# - 4)) ]
+            [ "$(grep --count '^stdin:' errors)" -eq $(($# - 4)) ] && [ -s "$4" ]
+        }
+        kmu genSymKey -t 31 -s 32 -l plain
+        kmu genSymKey -t 31 -s 32 -l secret -u 4 -m_value 2
+        kmu genECCKeyPair -i 2 -l ec -u 4 -m_value 2
+        kmu importPrivateKey -f bob.pem -l rsa -w 6 -u 4 -m_value 2
+        cp heir.pem before; bad='heir.pem new/ /dev/fd/9'
+
+        spend 6 7 'exSymKey -k 7 -w 6 -out' value $bad
+        spend 6 7 'wrapKey -k 7 -w 6 -m 10 -tag_size 16 -noheader -out gcm -iv_file' iv $bad
+        for _ in 1 2; do spend 6 9 'exportPrivateKey -k 9 -w 6 -out' ec.pem $bad; done
+        cp bob.pem rsa.pem; spend 6 10 'exportPrivateKey -k 10 -w 6 -out' rsa.pem ec.pem
+        spend 5 9 'sign -f value -k 9 -m 17 -out' signature $bad
+        spend 5 7 'aesWrapUnwrap -m 1 -f value -w 7 -out' wrapped $bad
+        spend 5 7 'aesWrapUnwrap -m 0 -f wrapped -w 7 -out' unwrapped $bad
+        cmp before heir.pem
+
+        # Without a quorum, the result decides, so a private key can be unwrapped to its own file again.
+        kmu aesWrapUnwrap -m 1 -f heir.pem -w 6 -out wrapped
+        for _ in 1 2; do kmu aesWrapUnwrap -m 0 -f wrapped -w 6 -out heir.pem; done
+        ends 1 'would be lost' kmu aesWrapUnwrap -m 0 -f wrapped -w 6 -out bob.pem"#;
+    on_lasting_cluster(1, &format!("{QUORUM}\n{script}"));
+}
+
+#[test]
 fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
     on_lasting_cluster(
         1,

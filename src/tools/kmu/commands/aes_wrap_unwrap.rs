@@ -7,8 +7,8 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
-    check_distinct, check_writable, nodes_with, quiet_step, read_error, unwrap_for_caller, write_public,
-    write_secret,
+    check_before_approvals, check_distinct, check_no_private_key, check_writable, nodes_with, quiet_step,
+    read_error, unwrap_for_caller, write_public, write_secret,
 };
 use crate::tools::kmu::wrapping::DEFAULT_IV;
 use crate::tools::kmu::{Action, Code, Command, Session};
@@ -118,8 +118,14 @@ impl Action for AesWrapUnwrap {
         let input = read(&self.file, self.mode.max_input_bytes())
             .map(Zeroizing::new)
             .map_err(|reason| read_error(&self.file, &reason))?;
+        // The command may use up other users' approvals. Check the file first, so that they are not spent on a result
+        // that cannot be written.
         check_writable(out)?;
         check_distinct("-out", out, &self.file)?;
+        match self.mode {
+            Mode::Wrap => check_no_private_key(out)?,
+            Mode::Unwrap => check_before_approvals(session, out, &[self.wrapping])?,
+        }
         session.print(warning);
 
         let result = self.wrap_or_unwrap(session, input);

@@ -46,10 +46,10 @@ impl Action for ExSymKey {
         let Self(export) = *self;
         // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
         let key_attributes = attributes(session, export.handle);
-        if key_attributes.is_some_and(|attributes| attributes.class != KeyClass::Secret) {
+        if key_attributes.as_ref().is_some_and(|attributes| attributes.class != KeyClass::Secret) {
             return Err(Stop::failed(line(&format!("{} is not a symmetric key", export.handle))));
         }
-        let value = export.value(session)?;
+        let value = export.value(session, key_attributes.as_ref())?;
         write_secret(&export.out, value.expose())?;
         // Without `-wk`, the HSM has decrypted the key, and AWS's KMU prints an extra empty line after that step's
         // result.

@@ -47,10 +47,10 @@ impl Action for ExportPrivateKey {
         let Self(export) = *self;
         // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
         let key_attributes = attributes(session, export.handle);
-        if key_attributes.is_some_and(|attributes| attributes.class != KeyClass::Private) {
+        if key_attributes.as_ref().is_some_and(|attributes| attributes.class != KeyClass::Private) {
             return Err(Stop::failed(line(&format!("{} is not a private key", export.handle))));
         }
-        let value = export.value(session)?;
+        let value = export.value(session, key_attributes.as_ref())?;
         write_secret(&export.out, key_file::encode("PRIVATE KEY", value.expose()).as_bytes())?;
         Ok(format!("\nPEM formatted private key is written to {}\n", export.out))
     }

@@ -141,7 +141,8 @@ impl WrapKey {
                     return Ok(());
                 }
                 check_distinct("-iv_file", path, &self.out)?;
-                check_savable(path)
+                check_savable(path)?;
+                check_no_private_key(path)
             }
             (FileFormat::Bare { iv_file: Some(_) }, _) => {
                 Err(Stop::failed(line("Error: -iv_file is valid with mechanism 10 (AES_GCM) only.")))
