@@ -28,8 +28,11 @@ const WARNED: &[Warned] = &[
     ),
     (
         "Command: listUsers",
-        "put it in a fenced block, or reword it",
-        &[("Command: listUsers", "~~~\nCommand: listUsers\n~~~"), ("Command:", "The command:")],
+        "put it in a fenced block, or put it in backticks",
+        &[
+            ("Command: listUsers", "~~~\nCommand: listUsers\n~~~"),
+            ("Command: listUsers", "`Command: listUsers`"),
+        ],
     ),
     (
         "<!-- #! skip -->\n## Title\nGOOD",
