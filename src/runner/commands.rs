@@ -7,7 +7,7 @@ use super::stop::{Decision, Hazard, OnError, Policy};
 use super::{Guard, SessionStatus};
 use crate::tools::advice::tilde_hint;
 use crate::tools::outcome::{CommandResult, Outcome};
-use crate::tools::{Bearing, Session, Step, Tool, redact_for_any_tool};
+use crate::tools::{Bearing, Intent, Session, Step, Tool, redact_for_any_tool};
 use crate::ui::{Console, Event, Input, Progress, StandardInput, redact_every_word};
 
 /// How [`run_commands`] has ended.
@@ -95,8 +95,9 @@ fn read_and_run(session: &mut dyn Session, guard: &Guard) -> Option<CommandResul
             note_progress(session.console(), Progress::begin_command);
             session.skip_line();
             // Whoever abandons a line with Ctrl-C knows that it has not run.
-            let bearing =
-                status.rejected.map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), "", true));
+            let bearing = status
+                .rejected
+                .map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), &[], true));
             (CommandResult { outcome: Outcome::Failed, bearing, ..CommandResult::default() }, "…".to_owned())
         }
         Input::Ended => return None,
@@ -127,16 +128,13 @@ fn run_line(session: &mut dyn Session, line: &str, guard: &Guard) -> Option<Comm
         console.hint(hint);
     }
     console.notify(Event::CommandEnds);
-    if result.outcome == Outcome::Done && is_help(line) {
+    // A bare `help` has listed the commands.
+    let is_bare_help =
+        || !line.trim().contains(char::is_whitespace) && Tool::Cmu.intent(line) == Some(Intent::Help);
+    if result.outcome == Outcome::Done && is_bare_help() {
         console.notify(Event::CommandsListed);
     }
     Some(result)
-}
-
-/// Returns whether the line is `help`, a prefix of `help`, or `?`. If such a line succeeds, it has listed the commands.
-fn is_help(line: &str) -> bool {
-    let word = line.trim();
-    word == "?" || (!word.is_empty() && "help".starts_with(word))
 }
 
 /// Returns the words by which a refusal names a typed line. A line that is no command may be a password.

@@ -4,7 +4,7 @@
 use super::{RunnerError, SessionArguments};
 use crate::hsms::dev::TypeArguments;
 use crate::hsms::{Site, Unused, next};
-use crate::tools::{Tool, redact_for_any_tool};
+use crate::tools::{Intent, Tool, redact_for_any_tool};
 use crate::ui::redact_complete_line;
 use hsm::Choice;
 use hsmd::faults::FaultSpec;
@@ -100,7 +100,7 @@ impl<'a> Directive<'a> {
     /// `#! server 0 lacks key 6` do.
     pub(crate) fn deletes(&self) -> bool {
         if let Self::Setup(line) = self {
-            return Tool::intended(line).is_some_and(|tool| tool.is_deletion(line));
+            return Tool::intended(line).and_then(|tool| tool.intent(line)) == Some(Intent::Delete);
         }
         matches!(self, Self::Fault(fault) if fault.what.removes_data())
     }

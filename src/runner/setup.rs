@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use super::setup_session::SetupSession;
 use super::{Directive, Runner, RunnerError, directive};
 use crate::tools::outcome::{Account, Effect};
-use crate::tools::{Tool, redact_for_any_tool};
+use crate::tools::{Intent, Tool, redact_for_any_tool};
 use crate::ui;
 use crate::ui::sanitize::{shown, shown_path};
 use files::ReadError;
@@ -223,7 +223,7 @@ impl Runner {
         let tool = Tool::intended(line).unwrap_or(Tool::Cmu);
         tool.validate(line)
             .map_err(|error| RunnerError::InvalidSetup(tool.name(), redact_for_any_tool(&error.message)))?;
-        if tool.command(line) == Some("server") {
+        if tool.intent(line) == Some(Intent::SelectServer) {
             return Err(RunnerError::ServerMode);
         }
         let may_share = self.may_share_session(line);
@@ -316,8 +316,7 @@ impl Accounts {
 }
 
 fn is_login(line: &str) -> bool {
-    let tool = Tool::intended(line).unwrap_or(Tool::Cmu);
-    tool.command(line) == Some("loginHSM") || line.split_whitespace().next() == Some("login")
+    Tool::intended(line).and_then(|tool| tool.intent(line)) == Some(Intent::LogIn)
 }
 
 fn is_user(account: &Account, user_type: UserType, name: &str) -> bool {

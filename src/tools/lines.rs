@@ -3,7 +3,7 @@
 
 use super::advice::misplaced::{self, Prompt};
 use super::grammar::{LookupError, split};
-use super::{Tool, cli, cmu, kmu};
+use super::{Intent, Tool, cli, cmu, kmu};
 use crate::ui::{LineRules, PROMPTED, expects_password_line};
 use protocol::user::PASSWORD_LENGTHS;
 
@@ -90,8 +90,8 @@ impl LineRules for Tool {
 
     fn is_quit(&self, line: &str) -> bool {
         match self {
-            Self::Cmu => self.command(line) == Some("quit") && self.accepts(line),
-            Self::Kmu => self.command(line) == Some("exit") && self.accepts(line),
+            Self::Cmu | Self::Kmu => self.intent(line) == Some(Intent::Quit) && self.accepts(line),
+            // This is asked of every line, and parsing each a second time would slow a script down.
             Self::Cli => matches!(line.trim(), "quit" | "exit"),
         }
     }

@@ -11,6 +11,7 @@ pub(crate) mod cli;
 pub(crate) mod cmu;
 pub(crate) mod command_log;
 pub(crate) mod grammar;
+mod intent;
 pub(crate) mod kmu;
 mod lines;
 mod masked;
@@ -23,8 +24,9 @@ mod session;
 mod state;
 mod tool;
 
+pub(crate) use intent::Intent;
 pub(crate) use masked::redact_for_any_tool;
 pub(crate) use options::takes_value;
-pub(crate) use restriction::{Bearing, Restrictions, Step};
+pub(crate) use restriction::{Bearing, Permit, Restrictions, Step};
 pub(crate) use session::Session;
 pub use tool::Tool;

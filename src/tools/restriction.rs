@@ -3,8 +3,11 @@
 //! The runner decides. Before each line, it passes the [`Restrictions`] that are in effect. Afterwards, the line's
 //! result has its [`Bearing`] on later lines.
 
-/// What a command does to the HSMs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+use super::Intent;
+use protocol::{Effect, Operation};
+
+/// What a command does to the HSMs, from the mildest step to the gravest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Step {
     /// The step changes nothing, or only its own session.
     Read,
@@ -19,6 +22,10 @@ pub struct Restrictions {
     pub(crate) on_change: Option<String>,
     pub(crate) on_deletion: Option<String>,
 }
+
+/// The proof that the [`Restrictions`] allow a step. Whatever sends a change demands this value.
+#[derive(Clone, Copy)]
+pub(crate) struct Permit(());
 
 /// What depends on the success of a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,29 +48,39 @@ pub(crate) enum Bearing {
 }
 
 impl Restrictions {
-    /// Returns the reason why the step may not be taken, if there is one.
-    pub(crate) fn on(&self, step: Step) -> Option<&str> {
-        match step {
+    /// Fails with the reason why the step may not be taken, if there is one.
+    pub(crate) fn permit(&self, step: Step) -> Result<Permit, &str> {
+        let reason = match step {
             Step::Read => None,
             Step::Change => self.on_change.as_deref(),
             Step::Delete => self.on_deletion.as_deref(),
-        }
+        };
+        reason.map_or(Ok(Permit(())), Err)
+    }
+}
+
+impl Permit {
+    /// Returns the permit for an operation that no restriction concerns. For a change, this does not compile.
+    pub(crate) fn to_read<O: Operation>() -> Self {
+        const { assert!(!matches!(O::EFFECT, Effect::Change), "a change needs the permit of the restrictions") };
+        Self(())
     }
 }
 
 impl Bearing {
-    /// Returns the bearing of a line that is no command, by what its author may have meant. `meant` names the commands
-    /// that the line resembles, and `selects` says whether the tool has a server mode.
-    pub(crate) fn of_unknown(line: &str, meant: &str, selects: bool) -> Self {
+    /// Returns the bearing of a line that is no command, by what its author may have meant. `meant` has the intents of
+    /// the commands that its first word resembles, and `selects` says whether the tool has a server mode.
+    pub(crate) fn of_unknown(line: &str, meant: &[Intent], selects: bool) -> Self {
         let line = line.trim().to_lowercase();
-        let is_selection = |text: &str| selects && (text.contains("server") || text.contains("exit"));
+        let resembles = |bearing| meant.iter().any(|intent| intent.bearing() == bearing);
+        let mentions_selection = selects && (line.contains("server") || line.contains("exit"));
         match line.as_str() {
             // This is the answer to a prompt that has not appeared.
             "y" | "yes" | "n" | "no" | "r" | "i" | "a" | "b" => Self::Nothing,
             // A copied prompt, as in `server0> syncKey 6 1`, resembles `server`.
-            _ if is_selection(meant) && !line.contains('>') => Self::Selection,
-            _ if meant.contains("login") => Self::Login,
-            _ if is_selection(&line) || is_selection(meant) => Self::PerhapsSelection,
+            _ if resembles(Self::Selection) && !line.contains('>') => Self::Selection,
+            _ if resembles(Self::Login) => Self::Login,
+            _ if resembles(Self::Selection) || mentions_selection => Self::PerhapsSelection,
             _ if line.contains("login") => Self::PerhapsLogin,
             _ => Self::Deletions,
         }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::grammar::{CompletionData, LookupError, Table, nearest, split};
 use super::outcome::{CommandError, ErrorKind};
-use super::{cli, cmu, kmu};
+use super::{Intent, cli, cmu, kmu};
 use crate::ui::{IsAnswer, Language, LineRules, MissingPassword, Redact, SessionRules};
 
 /// A program with a prompt.
@@ -134,16 +134,15 @@ impl Tool {
         }
     }
 
-    /// Returns whether a command deletes a key or a user. `line` must include the lines that continue the command.
-    pub(crate) fn is_deletion(self, line: &str) -> bool {
-        if self != Self::Cli {
-            return matches!(self.command(line), Some("deleteKey" | "deleteUser"));
+    /// Returns the intent of a line's command. For `cloudhsm-cli`, the command must be valid, and `line` must include
+    /// the lines that continue it.
+    pub(crate) fn intent(self, line: &str) -> Option<Intent> {
+        let (word, _) = split(line)?;
+        match self {
+            Self::Cmu => cmu::COMMANDS.get(word).map(|command| command.intent),
+            Self::Kmu => kmu::COMMANDS.get(word).map(|command| command.intent),
+            Self::Cli => cli::intent(line),
         }
-        // The parser finds the name even if an option divides it, as in `key --allow-unreachable delete`. But the
-        // parser names only valid commands, so an invalid deletion is recognized by its adjacent words.
-        let words: Vec<&str> = line.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
-        words.windows(2).any(|pair| matches!(pair, ["key" | "user", "delete"]))
-            || matches!(cli::command_name_in(line).as_str(), "key delete" | "user delete")
     }
 
     /// Returns the callbacks with which a console hides this tool's passwords, keeps its history, completes its

@@ -6,7 +6,7 @@
 pub(super) use crate::runner::directive;
 use crate::runner::{Directive, SessionOptions};
 use crate::tools::cmu::{self, Caution, OnRefusal};
-use crate::tools::{Tool, cli};
+use crate::tools::{Intent, Tool, cli};
 use crate::ui::redact_complete_line;
 use protocol::user::is_name;
 
@@ -202,25 +202,11 @@ pub(super) fn strip_prompt<'l>(line: &'l str, prompt: &str) -> Option<&'l str> {
     }
 }
 
-/// Returns whether a command ends the tool's session.
-pub(super) fn is_quit(tool: Tool, typed: &str) -> bool {
-    match tool {
-        Tool::Cmu => tool.command(typed) == Some("quit") && tool.accepts(typed),
-        Tool::Kmu => tool.command(typed) == Some("exit") && tool.accepts(typed),
-        Tool::Cli => matches!(typed.trim(), "quit" | "exit"),
-    }
-}
-
-/// Returns whether a line of input deletes a key or a user. `typed` must include the lines that continue a command.
-pub(super) fn is_deletion(tool: Tool, typed: &str) -> bool {
-    Directive::in_line(typed).map_or_else(|| tool.is_deletion(typed), |directive| directive.deletes())
-}
-
 /// Returns whether a command only prints help.
 pub(super) fn is_help(tool: Tool, typed: &str) -> bool {
     let words: Vec<&str> = typed.split_whitespace().collect();
     if tool != Tool::Cli {
-        return tool.command(typed) == Some("help") || matches!(words.as_slice(), [_, "-h" | "--help"]);
+        return tool.intent(typed) == Some(Intent::Help) || matches!(words.as_slice(), [_, "-h" | "--help"]);
     }
     // The word may also be a value, as in `--label help`, so ask the parser, which reports help as an error.
     words.iter().any(|word| ["help", "--help", "-h"].contains(word))

@@ -4,12 +4,12 @@
 use protocol::Secret;
 
 use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_deletion, is_password_prompt,
-    is_spaced_comment, prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_password_prompt, is_spaced_comment,
+    prompt_of,
 };
 use crate::hsms::Site;
 use crate::runner::Directive;
-use crate::tools::Tool;
+use crate::tools::{Intent, Tool};
 
 /// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
 /// so never take a line of output for input, even if the line looks like input.
@@ -127,7 +127,9 @@ impl ParsedLine {
     /// which may continue the command.
     pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
         self.directive().is_some_and(|directive| directive.deletes())
-            || self.whole_command(below).is_some_and(|(tool, typed)| is_deletion(tool, &typed))
+            || self
+                .whole_command(below)
+                .is_some_and(|(tool, typed)| tool.intent(&typed) == Some(Intent::Delete))
     }
 
     /// If this line is a prompt that a running command shows, such as `Enter password:`, returns that prompt and the

@@ -6,7 +6,7 @@ use super::parsed::ParsedLine;
 use super::read::turns::sections;
 use crate::runner::PinUse;
 use crate::tools::grammar::PROMPTED;
-use crate::tools::{Tool, cli, redact_for_any_tool};
+use crate::tools::{Intent, Tool, cli, redact_for_any_tool};
 use crate::ui::{LineRules, redact_complete_line};
 use protocol::user::FIRST_PASSWORD;
 
@@ -137,8 +137,10 @@ pub(super) fn login_name(tool: Tool, line: &str) -> Option<&str> {
     let mut words = line.split(|it: char| it.is_whitespace() || it == '=').filter(|word| !word.is_empty());
     match tool {
         // The console's form is `loginHSM TYPE NAME`.
-        Tool::Cmu if tool.command(line) == Some("loginHSM") => words.nth(2),
-        Tool::Kmu if tool.command(line) == Some("loginHSM") => words.skip_while(|word| *word != "-s").nth(1),
+        Tool::Cmu if tool.intent(line) == Some(Intent::LogIn) => words.nth(2),
+        Tool::Kmu if tool.intent(line) == Some(Intent::LogIn) => {
+            words.skip_while(|word| *word != "-s").nth(1)
+        }
         Tool::Cli if words.next() == Some("login") => {
             words.skip_while(|word| *word != "--username").nth(1).map(|name| name.trim_matches(['\'', '"']))
         }

@@ -114,7 +114,7 @@ fn read_only(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Lin
             Line::new("key list").with("--max-items", ALL_KEYS)
         }
         "getKeyInfo" | "getAttribute" => {
-            state.with_key_filter(Line::new("key list --verbose"), "--filter", words.text("key-handle"))
+            state.with_key_filter(Line::new("key list --verbose"), "--filter", words.key("key-handle"))
         }
         _ => return None,
     };
@@ -204,9 +204,8 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(name) = attribute(words.required("attribute-id")) else {
         return state.record_gap(no_translation_reason("setAttribute"));
     };
-    let handle = words.text("key-handle");
-    let line =
-        state.with_key_filter(Line::new("key set-attribute"), "--filter", handle).with("--name", &name);
+    let key @ (handle, _) = words.key("key-handle");
+    let line = state.with_key_filter(Line::new("key set-attribute"), "--filter", key).with("--name", &name);
     if name == "label" {
         // Later lines select a key that the script has created by its label, which must be current and unique. So
         // record the new label. For a key from before the script, it goes into `state.setup`, whose words count as
@@ -231,7 +230,7 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 fn share(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     // The long text is the argument's name in the syntax of `shareKey`.
     let command = if words.required("(share/unshare key?) 1/0") == "1" { "key share" } else { "key unshare" };
-    let line = state.with_key_filter(Line::new(command), "--filter", words.text("key-handle"));
+    let line = state.with_key_filter(Line::new(command), "--filter", words.key("key-handle"));
     let names = state.shared_user_names(words.required("user-ids"));
     names.iter().map(|name| line.clone().with("--username", name).with("--role", "crypto-user")).collect()
 }
@@ -250,7 +249,7 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
             .record_gap("it needs a login and a second server, and replicate replaces without asking");
     }
     let line = if name == "syncKey" {
-        state.with_key_filter(Line::new("key replicate"), "--filter", words.text("key-handle"))
+        state.with_key_filter(Line::new("key replicate"), "--filter", words.key("key-handle"))
     } else {
         let Some((user_type, user_name)) = state.user(words.required("user-id")) else { return Vec::new() };
         let Some(role) = role(user_type) else {
@@ -295,7 +294,7 @@ pub(super) fn get_token(
         .with("--token", words.text(file_argument));
     words.ignore_rest();
     vec![if words.has(key_argument) {
-        state.with_key_filter(line, "--filter", words.text(key_argument))
+        state.with_key_filter(line, "--filter", words.key(key_argument))
     } else {
         line
     }]

@@ -37,7 +37,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
     };
     // Completes a line with a filter for the key whose handle follows `handle_flag`, as in `-k 7`.
     let mut for_key =
-        |line: Line, handle_flag| vec![state.with_key_filter(line, "--filter", words.text(handle_flag))];
+        |line: Line, handle_flag| vec![state.with_key_filter(line, "--filter", words.key(handle_flag))];
 
     Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
@@ -301,10 +301,8 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
 
 fn wrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(line) = with_mechanism("key wrap", words, state) else { return Vec::new() };
-    let line = state.with_key_filter(line, "--payload-filter", words.text("-k"));
-    vec![
-        state.with_key_filter(line, "--wrapping-filter", words.text("-w")).with("--path", words.text("-out")),
-    ]
+    let line = state.with_key_filter(line, "--payload-filter", words.key("-k"));
+    vec![state.with_key_filter(line, "--wrapping-filter", words.key("-w")).with("--path", words.text("-out"))]
 }
 
 fn unwrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
@@ -318,8 +316,7 @@ fn unwrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
         (Some("31"), Some(SECRET_NUMBER)) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
         _ => return state.record_gap("--key-type-class must name the type of the key"),
     };
-    let line =
-        state.with_key_filter(line, "--filter", words.text("-w")).with("--data-path", words.text("-f"));
+    let line = state.with_key_filter(line, "--filter", words.key("-w")).with("--data-path", words.text("-f"));
     let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
     with_key_options(line.and(attributes(uses, class, words, state)), words, state, QUORUM)
 }
@@ -340,7 +337,7 @@ fn sign_or_verify(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line>
         _ => ("ecdsa", mechanism.checked_sub(15).and_then(|index| ecdsa_hashes.get(index))),
     };
     let Some((hash, salt_length)) = hash else { return state.record_gap(no_translation_reason(name)) };
-    let line = state.with_key_filter(Line::new("crypto").and([name, kind]), "--key-filter", words.text("-k"));
+    let line = state.with_key_filter(Line::new("crypto").and([name, kind]), "--key-filter", words.key("-k"));
     let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
     if kind == "rsa-pkcs-pss" {
         line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt_length);

@@ -16,6 +16,7 @@ use super::words::Words;
 use crate::tools::command_log::is_masked;
 use crate::tools::grammar::is_label;
 use protocol::Secret;
+use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
 
 /// A value that the new script takes from its environment.
@@ -297,23 +298,14 @@ impl State {
         self.keys.iter().rposition(|key| key.handle == Some(handle))
     }
 
-    /// Returns the key of a pair that a command means by a label, if the label is known to be that of a pair. Without a
-    /// class, `cloudhsm-cli` refuses a label that two keys have.
-    fn class_of_label(&self, line: &Line, option: &str, label: &str) -> Option<&'static str> {
-        let is_pair = self.keys.iter().any(|key| key.label == label && key.class == "private-key");
-        let is_rsa_wrap = option != "--payload-filter" && line.has("wrap rsa");
-        if line.has("crypto verify")
-            || line.has("--encoding pem")
-            || (is_rsa_wrap && option == "--wrapping-filter")
-        {
-            Some("public-key")
-        } else {
-            (line.has("crypto sign")
-                || line.has("reference-pem")
-                || is_rsa_wrap
-                || (is_pair && !line.has("key delete")))
-            .then_some("private-key")
-        }
+    /// Returns whether a label is known to be that of a pair: the script has created the pair, or the new line works
+    /// only with an asymmetric key.
+    fn is_pair(&self, line: &Line, option: &str, label: &str) -> bool {
+        self.keys.iter().any(|key| key.label == label && key.class == "private-key")
+            || ["crypto sign", "crypto verify", "--encoding pem", "reference-pem"]
+                .iter()
+                .any(|it| line.has(it))
+            || (option != "--payload-filter" && line.has("wrap rsa"))
     }
 
     /// Appends `option` and a filter that selects the key with this handle or label.
@@ -321,9 +313,17 @@ impl State {
     /// An existing key is selected by its handle, as in `key-reference=0x7`. A key that the script creates gets a
     /// different handle in the new script, so it is selected by its label and class, as in
     /// `attr.label=kek attr.class=secret-key`.
-    pub(super) fn with_key_filter(&mut self, line: Line, option: &str, handle: &str) -> Line {
+    pub(super) fn with_key_filter(
+        &mut self,
+        line: Line,
+        option: &str,
+        (handle, in_pair): (&str, Option<KeyClass>),
+    ) -> Line {
         if is_label(handle) && expansions(handle).next().is_none() {
-            let class = self.class_of_label(&line, option, handle).map(|class| format!("attr.class={class}"));
+            // Without a class, `cloudhsm-cli` refuses a label that two keys have.
+            let class = in_pair.filter(|_| self.is_pair(&line, option, handle)).map(|class| {
+                if class == KeyClass::Public { "attr.class=public-key" } else { "attr.class=private-key" }
+            });
             return line.and([option.to_owned(), format!("attr.label={handle}")]).and(class);
         }
         if let Some(CreatedKey { label, class, is_deleted, .. }) =

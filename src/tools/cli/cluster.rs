@@ -10,6 +10,7 @@ use super::session::Session;
 use super::user::check_password;
 use crate::tools::advice::NO_SETUP_HINT;
 use crate::tools::outcome::Effect;
+use crate::tools::{Bearing, Intent};
 use protocol::Secret;
 use protocol::device::{DescribeHsm, HsmDescription};
 use protocol::session::Login;
@@ -32,6 +33,14 @@ pub enum Command {
 }
 
 impl Command {
+    pub(super) fn intent(&self) -> Intent {
+        match self {
+            Self::Activate { .. } => Intent::Change,
+            Self::HsmInfo => Intent::Read,
+            Self::Mtls(mtls) => mtls.intent(),
+        }
+    }
+
     pub(super) fn is_public(&self) -> bool {
         if let Self::Mtls(mtls) = self { mtls.is_public() } else { true }
     }
@@ -52,6 +61,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
     let unactivated =
         users.iter().flat_map(|(_, users)| users).find(|user| user.user_type == UserType::PreCo);
     let Some(name) = unactivated.map(|user| user.name.clone()) else {
+        session.result.bearing = Bearing::Nothing;
         if session.is_activated_by_exec {
             session.console.hint(NO_SETUP_HINT);
         }

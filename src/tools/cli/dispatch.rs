@@ -7,7 +7,7 @@ use super::{
 };
 use crate::tools::grammar::nearest;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
-use crate::tools::{self, Bearing, Restrictions, state};
+use crate::tools::{self, Bearing, Intent, Restrictions, state};
 use crate::ui::sanitize::{PASSWORD_PROMPT, escaped, split_trigger_words};
 use crate::ui::{Console, Input, InputKind, Reader, redact_every_word};
 use client::Coverage;
@@ -47,8 +47,8 @@ impl Session<'_> {
             Ok(Line { command: LineCommand::Quit, .. }) => Outcome::Quit,
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
                 let _span = tracing::debug_span!("command", name = %command_name_in(&line)).entered();
-                self.result.bearing = command.bearing();
-                if let Some(reason) = restrictions.on(command.step()) {
+                self.result.bearing = command.intent().bearing();
+                if let Err(reason) = restrictions.permit(command.intent().step()) {
                     self.result
                         .fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command_name_in(&line)));
                     return self.fail(CliError::new(reason));
@@ -123,10 +123,11 @@ impl Session<'_> {
         }
 
         let first_word = line.split_whitespace().next().unwrap_or_default();
-        let meant = nearest(first_word, first_words()).unwrap_or_default();
+        // The command is invalid, so the parser cannot tell its intent.
+        let meant = (nearest(first_word, first_words()) == Some("login")).then_some(Intent::LogIn);
         // A label or a name may contain any text, so elsewhere in the line only the whole word counts.
         let word = line.split([' ', '\t', '>']).find(|word| *word == "login").unwrap_or(first_word);
-        self.result.bearing = Bearing::of_unknown(word, meant, false);
+        self.result.bearing = Bearing::of_unknown(word, meant.as_slice(), false);
         let summary = error.summary(line);
         self.console.report_failure(&summary.message);
         self.result.error = Some(summary);

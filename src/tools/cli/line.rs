@@ -5,6 +5,7 @@ use clap::{Parser, Subcommand};
 
 use super::redact::without_quoted_secrets;
 use super::{Command, grammar};
+use crate::tools::Intent;
 use crate::tools::advice::successor::{Successor, successor};
 use crate::tools::outcome::{self, CommandError};
 
@@ -71,6 +72,14 @@ pub(crate) fn parse(line: &str) -> Result<Line, LineError> {
             kind: if is_unknown { outcome::ErrorKind::UnknownCommand } else { outcome::ErrorKind::Usage },
             text: with_successor(error).to_string(),
         }
+    })
+}
+
+/// Returns the intent of a valid line.
+pub(crate) fn intent(line: &str) -> Option<Intent> {
+    Some(match grammar::parse(&shlex::split(line)?)?.command {
+        LineCommand::Command(command) => command.intent(),
+        LineCommand::Quit => Intent::Quit,
     })
 }
 

@@ -31,13 +31,14 @@ mod user;
 
 use clap::Subcommand;
 
-use crate::tools::{Bearing, Step};
+use crate::tools::Intent;
 
 pub(crate) use grammar::{accepts, command_name, command_name_in, first_words, is_command, names_command};
 pub(crate) use language::language;
 pub use line::Line;
 pub(crate) use line::{
-    LineCommand, LineError, PASSWORD_OPTIONS, is_login_by_pin, leading_dash_tip, parse, with_successor,
+    LineCommand, LineError, PASSWORD_OPTIONS, intent, is_login_by_pin, leading_dash_tip, parse,
+    with_successor,
 };
 pub(crate) use quoting::Quoting;
 pub(crate) use redact::{lacks_password, redact, without_quoted_secrets};
@@ -81,28 +82,15 @@ impl Command {
         }
     }
 
-    /// Returns what the command does to the HSMs.
-    fn step(&self) -> Step {
+    fn intent(&self) -> Intent {
         match self {
-            Self::Key(command) => command.step(),
-            Self::User(command) => command.step(),
-            Self::Cluster(cluster::Command::Activate { .. }) => Step::Change,
-            Self::Logout
-            | Self::Crypto(_)
-            | Self::Quorum(quorum::Command::TokenSign(quorum::TokenSign::List)) => Step::Read,
-            _ if self.is_public() => Step::Read,
-            _ => Step::Change,
-        }
-    }
-
-    /// Returns what depends on the command's success, unless the way in which it fails says otherwise.
-    fn bearing(&self) -> Bearing {
-        match self {
-            Self::Login(_) => Bearing::Login,
-            // An activation fails if it is repeated. If the cluster has not been activated, the next login fails.
-            Self::Logout | Self::Cluster(cluster::Command::Activate { .. }) => Bearing::Nothing,
-            _ if self.step() == Step::Delete => Bearing::Nothing,
-            _ => Bearing::Deletions,
+            Self::Cluster(command) => command.intent(),
+            Self::Login(_) => Intent::LogIn,
+            Self::Logout => Intent::LogOut,
+            Self::User(command) => command.intent(),
+            Self::Quorum(command) => command.intent(),
+            Self::Key(command) => command.intent(),
+            Self::Crypto(_) => Intent::Read,
         }
     }
 

@@ -11,6 +11,7 @@ use serde::Serialize;
 use super::approval::ApprovalOption;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
+use crate::tools::Intent;
 use crate::ui::hex;
 use protocol::Refusal;
 use protocol::certificate::Certificate;
@@ -101,6 +102,15 @@ struct Enforcement {
 }
 
 impl Mtls {
+    pub(super) fn intent(&self) -> Intent {
+        match self {
+            Self::ListTrustAnchors | Self::GetEnforcement => Intent::Read,
+            Self::RegisterTrustAnchor(_) | Self::DeregisterTrustAnchor(_) | Self::SetEnforcement(_) => {
+                Intent::Change
+            }
+        }
+    }
+
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::ListTrustAnchors)
     }

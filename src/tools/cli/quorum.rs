@@ -15,6 +15,7 @@ use super::key::{Condition, reference};
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::signing::cli_file::{QuorumFile, RegistrationFile};
+use crate::tools::Intent;
 use client::Coverage;
 use protocol::Refusal;
 use protocol::device::{DescribePartition, PartitionDescription};
@@ -110,6 +111,16 @@ enum AdminService {
 }
 
 impl Command {
+    pub(super) fn intent(&self) -> Intent {
+        let Self::TokenSign(command) = self;
+        match command {
+            TokenSign::List | TokenSign::ListQuorumValues => Intent::Read,
+            TokenSign::Generate(_) | TokenSign::Delete { .. } | TokenSign::SetQuorumValue(_) => {
+                Intent::Change
+            }
+        }
+    }
+
     pub(super) fn is_public(&self) -> bool {
         matches!(self, Self::TokenSign(TokenSign::ListQuorumValues))
     }

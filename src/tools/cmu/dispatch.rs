@@ -3,7 +3,6 @@
 //!
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
-use super::bearing::bearing;
 use super::{COMMANDS, Command, Session};
 use crate::tools::advice::misplaced::{self, Prompt};
 use crate::tools::grammar::{LookupError, split};
@@ -35,13 +34,12 @@ impl tools::Session for Session<'_> {
             Ok(command) => {
                 // `COMMAND -h` becomes `help COMMAND`.
                 let (command, arguments) = COMMANDS.or_help(command, arguments);
-                let outcome = run_and_log(self, command, arguments, line);
-                self.result.bearing = bearing(self, command, arguments, outcome);
-                (command.name, outcome)
+                self.result.bearing = command.intent.bearing();
+                (command.name, run_and_log(self, command, arguments, line))
             }
             Err(unknown) => {
                 report_unknown_command(self, &unknown, word, line);
-                self.result.bearing = Bearing::of_unknown(line, &unknown.without_word(), true);
+                self.result.bearing = Bearing::of_unknown(line, &COMMANDS.meant(&unknown), true);
                 ("", Outcome::Failed)
             }
         };

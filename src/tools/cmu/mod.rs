@@ -1,7 +1,7 @@
 //! The commands of `cloudhsm_mgmt_util` (CMU). Each command has its own file, and an entry in [`COMMANDS`].
 //!
-//! A [`Command`] declares its name, arguments and action. Help, completion, redaction and usage errors are all derived
-//! from that declaration.
+//! A [`Command`] declares its name, intent, arguments and action. Help, completion, redaction, usage errors and what
+//! may run after a failure are all derived from that declaration.
 //!
 //! Most commands send one operation to every server *in scope*. In global mode, those are all servers. In server mode,
 //! which `server N` enters, the scope is only that server. A command that ends early returns a [`Stop`], which
@@ -20,7 +20,6 @@
 
 mod advice;
 mod arguments;
-mod bearing;
 mod caution;
 mod command;
 mod commands;
@@ -31,6 +30,7 @@ mod failure;
 mod failure_summary;
 mod fan_out;
 mod json;
+mod permit;
 mod prompt;
 mod run;
 mod second_factor;
@@ -41,6 +41,7 @@ mod syntax_check;
 mod tally;
 mod transfer;
 
+use super::Intent;
 pub(crate) use super::outcome::Outcome;
 pub(crate) use arguments::password::descriptor_in;
 pub(crate) use command::{Action, Command};

@@ -12,12 +12,11 @@ use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
-use crate::tools::Step;
-use crate::tools::grammar::{PROMPTED, ParsedArgs, Permission, UsageError};
+use crate::tools::Bearing;
+use crate::tools::grammar::{PROMPTED, ParsedArgs, UsageError};
 use crate::tools::outcome::ErrorKind;
 use crate::tools::sdk3::Typed;
 use protocol::Secret;
-use protocol::session::Login;
 
 impl Session<'_> {
     /// Runs a command with its arguments, prints any failure that has not been printed yet, and returns the outcome.
@@ -46,7 +45,7 @@ impl Session<'_> {
         self.running = Some(RunningCommand {
             name: command.name,
             arguments: Secret::new(arguments.to_owned()),
-            is_login: command.permission == Some(Permission::of::<Login>()),
+            intent: command.intent,
             is_advised: false,
             unchecked_access: command.permission.map(|permission| permission.access),
         });
@@ -63,23 +62,13 @@ impl Session<'_> {
     fn with_handles(&mut self, command: &Command, arguments: &str) -> Result<Option<String>, String> {
         let parsed =
             ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
-        let typed = Typed { command: command.name, arguments, parsed };
+        let typed = Typed { arguments, parsed };
         if !typed.has_names(false) {
             return Ok(None);
         }
         let scope = self.scope();
         self.reconnect(&scope);
         typed.resolve(&mut self.core, &scope, false)
-    }
-
-    /// Fails if the running command may not make its change. Call this after the command's prompts, so that a script's
-    /// answers are not read as commands.
-    pub(super) fn check_restrictions(&mut self) -> Result<(), Stop> {
-        let name = self.running.as_ref().map_or("", |running| running.name);
-        let step = if name == "deleteUser" { Step::Delete } else { Step::Change };
-        let Some(reason) = self.restrictions.on(step) else { return Ok(()) };
-        self.core.result.fail(ErrorKind::Withheld, &format!("{name} failed: {reason}"));
-        Err(Stop::failed(reason))
     }
 
     /// Explains how to leave limited commands mode, if the session has started in it. A server is in that mode while it
@@ -127,6 +116,10 @@ impl Session<'_> {
         self.console.print(&stop.text(name));
         // The tally has each server's result, and so can tell a plain failure from a partial success, for example.
         let outcome = self.tally.refine(stop, &self.scope());
+        // After Ignore, the operator has chosen to make the change without some servers.
+        if outcome == Outcome::Partial && self.tally.was_ignored() {
+            self.result.bearing = Bearing::Nothing;
+        }
         let kind =
             if matches!(stop, Stop::MissedMembers) { ErrorKind::MissedMembers } else { ErrorKind::Execution };
         for line in summarize_failure(name, stop, outcome, &self.tally) {

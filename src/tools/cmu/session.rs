@@ -20,8 +20,8 @@ use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json,
 use super::compare::RecentUsers;
 use super::fan_out::replication::ReplicationNotes;
 use super::{Stop, Tally};
-use crate::tools::Restrictions;
 use crate::tools::sdk3::{IssuedToken, SessionCore};
+use crate::tools::{Intent, Permit, Restrictions};
 use crate::ui::{CarryOver, Console, Input, Reader};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
@@ -64,8 +64,7 @@ pub(super) struct RunningCommand {
     pub(super) name: &'static str,
     /// The arguments as typed, which may include a password.
     pub(super) arguments: Secret,
-    /// Whether the command itself logs in. If so, a login that a server has lost is not repeated before the command.
-    pub(super) is_login: bool,
+    pub(super) intent: Intent,
     /// Whether the advice for its failure has been shown already, before a prompt.
     pub(super) is_advised: bool,
     /// Who may run the command, until that has been checked. Before a prompt, `hint_at_missing_login` compares this
@@ -188,7 +187,17 @@ impl<'a> Session<'a> {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
+        self.execute_change(Permit::to_read::<O>(), scope, request)
+    }
+
+    /// Like [`execute`](Self::execute), for an operation that may change the HSMs.
+    pub(super) fn execute_change<O: Operation>(
+        &mut self,
+        permit: Permit,
+        scope: &[usize],
+        request: &PreparedRequest<O>,
+    ) -> Vec<ServerResult<O::Reply>> {
+        let responses = self.permitted(permit, async |cluster| cluster.execute(scope, request).await);
         for (number, response) in scope.iter().zip(&responses) {
             match response {
                 Ok(reply) => self.tally.done::<O>(*number, reply),
@@ -221,7 +230,8 @@ impl<'a> Session<'a> {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
+        let responses =
+            self.permitted(Permit::to_read::<O>(), async |cluster| cluster.execute(scope, request).await);
         for (number, response) in scope.iter().zip(&responses) {
             if let Err(failure) = response {
                 self.tally.failed(*number, failure);
@@ -289,7 +299,7 @@ impl<'a> Session<'a> {
         let server = self.server(number)?;
         let awaits_login = server.is_connected() && server.is_trusted() && server.login().is_none();
         let should_repeat_login = self.console.audience().repeats_logins
-            && self.running.as_ref().is_some_and(|running| !running.is_login);
+            && self.running.as_ref().is_some_and(|running| running.intent != Intent::LogIn);
         let has_kept_login = self.cluster.kept_login(number).is_some();
         if !has_kept_login || !awaits_login || !should_repeat_login || self.interrupt.is_raised() {
             return None;
@@ -299,8 +309,9 @@ impl<'a> Session<'a> {
 
     /// Returns the successful responses of these servers. Nothing is recorded as the command's result.
     pub(super) fn replies<O: Operation>(&mut self, scope: &[usize], operation: O) -> Vec<(usize, O::Reply)> {
-        let responses =
-            self.watched(async |cluster| cluster.read(scope, operation).await).unwrap_or_default();
+        let responses = self
+            .permitted(Permit::to_read::<O>(), async |cluster| cluster.read(scope, operation).await)
+            .unwrap_or_default();
         scope.iter().zip(responses).filter_map(|(number, response)| Some((*number, response.ok()?))).collect()
     }
 

@@ -20,6 +20,21 @@ pub struct Argument {
     pub help: &'static str,
     /// The alternatives that may be given instead, such as `-hpswd` for a password.
     pub instead: &'static [Self],
+    /// For a key's argument, the key that it takes if its value is the label of a pair.
+    pub(crate) of_pair: KeyOfPair,
+}
+
+/// The key that the label of a pair stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum KeyOfPair {
+    Private,
+    Public,
+    /// The key for which the command's attribute means something.
+    OfAttribute,
+    /// The key must not be guessed, so the label is refused.
+    Neither,
+    /// The argument is a list, in which a label stands for all of its keys.
+    Both,
 }
 
 /// The kind of an argument's value, which determines completion and redaction.
@@ -77,7 +92,8 @@ impl Argument {
     /// Declares a required positional argument.
     #[must_use]
     pub const fn word(name: &'static str, kind: Kind) -> Self {
-        Self { name, flag: None, kind, need: Need::Required, what: name, help: "", instead: &[] }
+        let of_pair = KeyOfPair::Private;
+        Self { name, flag: None, kind, need: Need::Required, what: name, help: "", instead: &[], of_pair }
     }
 
     /// Declares a required flag with a value. `what` is its name in errors.
@@ -114,6 +130,11 @@ impl Argument {
     #[must_use]
     pub const fn help(self, help: &'static str) -> Self {
         Self { help, ..self }
+    }
+
+    /// Sets the key that the label of a pair stands for, which is otherwise the private key.
+    pub(crate) const fn taking(self, of_pair: KeyOfPair) -> Self {
+        Self { of_pair, ..self }
     }
 
     /// Sets the alternatives that may be given instead.

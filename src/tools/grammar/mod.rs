@@ -20,7 +20,7 @@ mod walk;
 
 pub(crate) use crate::ui::PROMPTED;
 pub use argument::{Argument, Kind};
-pub(crate) use argument::{Need, PROMPT};
+pub(crate) use argument::{KeyOfPair, Need, PROMPT};
 pub(crate) use attribute_name::attribute_number;
 pub use completion_data::CompletionData;
 pub(crate) use lookup::{LookupError, nearest};
@@ -28,6 +28,7 @@ pub(crate) use parsed_args::is_label;
 pub(crate) use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
+use super::Intent;
 use protocol::quorum::Service;
 use protocol::{Access, Operation};
 
@@ -36,6 +37,8 @@ use protocol::{Access, Operation};
 pub struct Command<A: ?Sized + 'static> {
     /// The command's name.
     pub name: &'static str,
+    /// What the command does, which decides whether it may run below a failure, and what its own failure holds back.
+    pub(crate) intent: Intent,
     /// The arguments, in the order of the syntax line.
     pub arguments: &'static [Argument],
     /// One line for the list of commands.
@@ -58,19 +61,13 @@ pub struct Permission {
     pub access: Access,
     /// The command's quorum service, that is, the class of operations that decides which approvals it needs.
     pub service: Option<Service>,
-    /// Whether the operation changes the HSMs.
-    pub(crate) is_change: bool,
 }
 
 impl Permission {
     /// Returns the permission of the operation that a command performs.
     #[must_use]
     pub const fn of<O: Operation>() -> Self {
-        Self {
-            access: O::ACCESS,
-            service: O::SERVICE,
-            is_change: matches!(O::EFFECT, protocol::Effect::Change),
-        }
+        Self { access: O::ACCESS, service: O::SERVICE }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tells the user what to do after an HSM error. AWS's `key_mgmt_util` leaves such advice to its user guide.
 
 use super::{COMMANDS, Command, Session};
+use crate::tools::Intent;
 use crate::tools::advice::{after_login, did_you_mean, store_failure_hint};
 use crate::tools::grammar::{Kind, ParsedArgs};
 use crate::tools::sdk3::ApprovalStatus;
@@ -54,7 +55,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
     let keys: Vec<_> = handles.filter_map(|(_, word)| word.parse().ok()).map(KeyHandle).collect();
 
     match refusal {
-        Refusal::NotLoggedIn if command.name == "logoutHSM" => None,
+        Refusal::NotLoggedIn if command.intent == Intent::LogOut => None,
         Refusal::NotLoggedIn => Some("Log in first: loginHSM -u CU -s <username> -hpswd".to_owned()),
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
             let user_type = UserType::parse(value(Kind::UserType)?);

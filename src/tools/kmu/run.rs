@@ -9,7 +9,7 @@ use super::{Action, COMMANDS, Command, Session};
 use crate::tools::grammar::{ParsedArgs, UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
 use crate::tools::sdk3::Typed;
-use crate::tools::{Bearing, Restrictions, Step};
+use crate::tools::{Bearing, Permit, Restrictions};
 use crate::ui::{redact_complete_line, redact_every_word};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -43,7 +43,7 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
             };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-            session.result.bearing = Bearing::of_unknown(&line, &unknown.without_word(), false);
+            session.result.bearing = Bearing::of_unknown(&line, &COMMANDS.meant(&unknown), false);
             return Outcome::Failed;
         }
     };
@@ -59,14 +59,10 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
         return Outcome::Done;
     }
 
-    session.result.bearing = match command.name {
-        "loginHSM" => Bearing::Login,
-        "deleteKey" | "logoutHSM" => Bearing::Nothing,
-        _ => Bearing::Deletions,
-    };
-    match (action, restrictions.on(step_of(command))) {
-        (Ok(action), None) => return run_action(session, command, arguments, action),
-        (Ok(_), Some(reason)) => {
+    session.result.bearing = command.intent.bearing();
+    match (action, restrictions.permit(command.intent.step())) {
+        (Ok(action), Ok(permit)) => return run_action(permit, session, command, arguments, action),
+        (Ok(_), Err(reason)) => {
             session.print(&format!("\n\tError: {reason}\n"));
             session.fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command.name));
         }
@@ -75,15 +71,8 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
     Outcome::Failed
 }
 
-fn step_of(command: &Command) -> Step {
-    match command.permission {
-        _ if command.name == "deleteKey" => Step::Delete,
-        Some(permission) if permission.is_change => Step::Change,
-        Some(_) | None => Step::Read,
-    }
-}
-
 fn run_action(
+    _: Permit,
     session: &mut Session<'_>,
     command: &Command,
     arguments: &str,
@@ -134,7 +123,7 @@ fn with_numbers(
     let parsed =
         ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
     let nodes = session.node_numbers();
-    let typed = Typed { command: command.name, arguments, parsed };
+    let typed = Typed { arguments, parsed };
     let Some(resolved) = typed.resolve(&mut session.core, &nodes, true)? else { return Ok(None) };
     let action = COMMANDS.read(command, &resolved).map_err(|usage| usage.to_string())?;
     Ok(Some((resolved.into(), action)))

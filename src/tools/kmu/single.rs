@@ -7,9 +7,9 @@
 //! Nothing separates the login from the command, so the login ends after a fixed number of words.
 
 use super::{COMMANDS, Logins, Session, run_line};
-use crate::tools::Restrictions;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::outcome::Outcome;
+use crate::tools::{Intent, Restrictions};
 use crate::ui::redact_complete_line;
 use protocol::Access;
 
@@ -116,7 +116,7 @@ fn login_words(words: &[String]) -> usize {
 }
 
 fn is_login(word: &str) -> bool {
-    COMMANDS.get(word).is_some_and(|command| command.name == "loginHSM")
+    COMMANDS.get(word).is_some_and(|command| command.intent == Intent::LogIn)
 }
 
 /// Returns the first word of a command that is empty or contains whitespace, with any password in it masked.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ptr;
 
 use super::SessionCore;
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, is_label};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, is_label};
 use crate::ui::sanitize::shown;
 use client::cluster::{Cluster, ServerResult};
 use protocol::Operation;
@@ -23,9 +23,8 @@ const OF_PUBLIC_KEY: [Attribute; 4] =
 /// The number of handles that an error lists.
 const MAX_LISTED: usize = 10;
 
-/// A command with its arguments, as typed and as parsed.
+/// A command's arguments, as typed and as parsed.
 pub(crate) struct Typed<'a> {
-    pub(crate) command: &'a str,
     pub(crate) arguments: &'a str,
     pub(crate) parsed: ParsedArgs<'a>,
 }
@@ -44,9 +43,11 @@ impl Typed<'_> {
         for (argument, word) in
             self.parsed.values().filter(|(argument, word)| needs_lookup(argument, word, users))
         {
-            let half = self.half(argument);
+            let half = class_in_pair(argument, self.parsed.values());
             let replacement = session.watched(async |cluster| match argument.kind {
-                Kind::Handle if self.command == "findAllKeys" => handles_of(cluster, servers, word).await,
+                Kind::Handle if argument.of_pair == KeyOfPair::Both => {
+                    handles_of(cluster, servers, word).await
+                }
                 Kind::Handle => {
                     handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string())
                 }
@@ -68,20 +69,23 @@ impl Typed<'_> {
     pub(crate) fn has_names(&self, users: bool) -> bool {
         self.parsed.values().any(|(argument, word)| needs_lookup(argument, word, users))
     }
+}
 
-    /// Returns the key of a pair that an argument means, or `None` if that must not be guessed.
-    fn half(&self, argument: &Argument) -> Option<KeyClass> {
-        let is_of_public_key = |(argument, word): (&Argument, &str)| {
-            let attribute = word.parse().map_or_else(|_| Attribute::named(word), Attribute::numbered);
-            argument.kind == Kind::SettableAttribute
-                && attribute.is_some_and(|it| OF_PUBLIC_KEY.contains(&it))
-        };
-        match (self.command, argument.flag) {
-            ("deleteKey", _) => None,
-            ("exportPubKey" | "verify", _) | ("wrapKey", Some("-w")) => Some(KeyClass::Public),
-            _ if self.parsed.values().any(is_of_public_key) => Some(KeyClass::Public),
-            _ => Some(KeyClass::Private),
-        }
+/// Returns the key of a pair that an argument means, or `None` if that must not be guessed. `values` has all arguments
+/// of the command.
+pub(crate) fn class_in_pair<'a>(
+    argument: &Argument,
+    mut values: impl Iterator<Item = (&'static Argument, &'a str)>,
+) -> Option<KeyClass> {
+    let is_of_public_key = |(argument, word): (&Argument, &str)| {
+        let attribute = word.parse().map_or_else(|_| Attribute::named(word), Attribute::numbered);
+        argument.kind == Kind::SettableAttribute && attribute.is_some_and(|it| OF_PUBLIC_KEY.contains(&it))
+    };
+    match argument.of_pair {
+        KeyOfPair::Public => Some(KeyClass::Public),
+        KeyOfPair::OfAttribute if values.any(is_of_public_key) => Some(KeyClass::Public),
+        KeyOfPair::Private | KeyOfPair::OfAttribute => Some(KeyClass::Private),
+        KeyOfPair::Neither | KeyOfPair::Both => None,
     }
 }
 

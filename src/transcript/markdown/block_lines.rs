@@ -13,11 +13,12 @@ use crate::transcript::finding::FindingKind;
 use crate::transcript::gap::Gap;
 use crate::transcript::line::{
     CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_help, is_open_confirmation,
-    is_password_prompt, is_quit, prompt_of,
+    is_password_prompt, prompt_of,
 };
 use crate::transcript::parsed::{ParsedLine, Source};
 use crate::transcript::password::is_masked_answer;
 use crate::transcript::read::layout::{Role, dedented, indentation};
+use crate::ui::LineRules;
 
 /// A block while it is read.
 struct Block<'b> {
@@ -235,7 +236,7 @@ impl Reader {
         self.last_command = Some(index);
         self.turns.command(tool);
         self.is_in_file = false;
-        self.is_in_session = !is_quit(tool, typed) && typed.trim() != "^D";
+        self.is_in_session = !tool.is_quit(typed) && typed.trim() != "^D";
         if !self.is_in_session {
             self.turns.end_turn();
         }

@@ -5,8 +5,9 @@
 use super::layout::{Layout, Line, Role, dedented, indentation};
 use crate::runner::Directive;
 use crate::transcript::banner;
-use crate::transcript::line::{LineKind, command, is_quit, lacks_prompt};
+use crate::transcript::line::{LineKind, command, lacks_prompt};
 use crate::transcript::parsed::ParsedLine;
+use crate::ui::LineRules;
 
 /// Returns the layout of a transcript.
 ///
@@ -86,7 +87,7 @@ fn session_ends(lines: &[ParsedLine]) -> Vec<bool> {
         } else if let Some((tool, typed)) = line.command()
             && !typed.trim().is_empty()
         {
-            *is_end = !session_has_command_below && is_quit(tool, typed);
+            *is_end = !session_has_command_below && tool.is_quit(typed);
             session_has_command_below = true;
         }
     }

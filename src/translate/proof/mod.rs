@@ -17,6 +17,7 @@ use tempfile::tempdir;
 use super::{Options, Rewrite, Translation};
 use crate::hsms::ClustersError;
 use crate::runner::RunnerError;
+use crate::tools::Intent;
 use files::with_scratch;
 use inventory::inventory;
 use preparation::PreparedCluster;
@@ -130,7 +131,9 @@ pub(crate) fn check(translation: &Translation, options: &Options) -> Result<Repo
             let entry = |text: String| (script, step.number, format!("{name} {text}"));
             match (&step.new, old_failure, new_failure) {
                 (Rewrite::Needless(_) | Rewrite::Lost(..), ..) => {}
-                (_, None, None) => report.has_proof |= !["loginHSM", "logoutHSM"].contains(&name),
+                (_, None, None)
+                    if matches!(session.tool.intent(name), Some(Intent::LogIn | Intent::LogOut)) => {}
+                (_, None, None) => report.has_proof = true,
                 (_, Some(_), Some(reason)) => {
                     report.unproven.push(entry(format!("failed on both clusters: {reason}")));
                 }

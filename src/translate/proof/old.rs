@@ -11,7 +11,7 @@ use crate::tools::cmu::Caution;
 use crate::tools::command_log::is_masked;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::outcome::CommandResult;
-use crate::tools::{self, Tool};
+use crate::tools::{self, Intent, Tool};
 use crate::translate::source::{Command, Session};
 use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
@@ -126,7 +126,7 @@ fn typed_lines(tool: Tool, command: &Command, step: &Step, prepared: &PreparedCl
                 words.iter().enumerate().filter(|(at, _)| !removed.contains(at)).map(|(_, word)| *word);
             line = prepared.expand(&kept.chain([PROMPTED]).collect::<Vec<_>>().join(" "));
             // A new password is typed twice.
-            inputs = vec![password; if step.name == Some("loginHSM") { 1 } else { 2 }];
+            inputs = vec![password; if tool.intent(&command.line) == Some(Intent::LogIn) { 1 } else { 2 }];
         }
         None => {
             inputs.iter_mut().filter(|input| is_masked(input)).for_each(|input| input.clone_from(&password));

@@ -16,9 +16,9 @@ use std::ops::Range;
 
 use super::variable::MARKS;
 use crate::runner::Directive;
-use crate::tools::Tool;
 use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
+use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
 use protocol::user::{UserId, UserType};
 
@@ -259,8 +259,7 @@ impl Session {
 
     /// Returns whether the last command ends the tool.
     fn has_ended(&self) -> bool {
-        let last = self.commands.last().and_then(|command| self.tool.command(&command.line));
-        last == Some(if self.tool == Tool::Kmu { "exit" } else { "quit" })
+        self.commands.last().and_then(|command| self.tool.intent(&command.line)) == Some(Intent::Quit)
     }
 
     /// Consumes the next line of input as the tool would: as the answer to a prompt of the last command, or else as a
@@ -300,7 +299,7 @@ impl Command {
         match tool.command(&self.line) {
             // `key_mgmt_util` prompts for the attribute's value.
             Some("setAttribute") if tool == Tool::Kmu => 1,
-            Some("loginHSM") if is_prompted => 1,
+            _ if is_prompted && tool.intent(&self.line) == Some(Intent::LogIn) => 1,
             // A new password is typed twice.
             _ if is_prompted => 2,
             _ => 0,

@@ -22,7 +22,7 @@ pub(super) use wrap::read_bytes;
 
 use super::response::{CliError, CliResult};
 use super::session::Session;
-use crate::tools::Step;
+use crate::tools::Intent;
 use client::Key;
 
 /// `key`
@@ -60,11 +60,13 @@ pub enum Command {
 }
 
 impl Command {
-    pub(super) fn step(&self) -> Step {
+    pub(super) fn intent(&self) -> Intent {
         match self {
-            Self::Delete(_) => Step::Delete,
-            Self::List(_) | Self::GenerateFile(_) | Self::Wrap(_) => Step::Read,
-            _ => Step::Change,
+            Self::Delete(_) => Intent::Delete,
+            Self::List(_) | Self::GenerateFile(_) | Self::Wrap(_) => Intent::Read,
+            Self::GenerateAsymmetricPair(_) | Self::GenerateSymmetric(_) | Self::Import(_) => Intent::Change,
+            Self::Replicate(_) | Self::Unwrap(_) => Intent::Change,
+            Self::SetAttribute(_) | Self::Share(_) | Self::Unshare(_) => Intent::Change,
         }
     }
 

@@ -18,7 +18,7 @@ use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use crate::tools::advice::{format_needing_keys, similar_user};
 use crate::tools::outcome::Effect;
-use crate::tools::{Bearing, Step};
+use crate::tools::{Bearing, Intent};
 use crate::ui::sanitize::shown;
 use client::Error;
 use protocol::user::{
@@ -146,11 +146,12 @@ pub(super) struct ChangePasswordCommand {
 }
 
 impl Command {
-    pub(super) fn step(&self) -> Step {
+    pub(super) fn intent(&self) -> Intent {
         match self {
-            Self::Delete(_) => Step::Delete,
-            Self::List => Step::Read,
-            _ => Step::Change,
+            Self::Delete(_) => Intent::Delete,
+            Self::List => Intent::Read,
+            Self::Create(_) | Self::Replicate(_) => Intent::Change,
+            Self::ChangePassword(_) | Self::ChangeMfa(_) | Self::ChangeQuorum(_) => Intent::Change,
         }
     }
 

@@ -7,13 +7,14 @@
 use super::copying::copy_users;
 use super::failed_command::FailedCommand;
 use super::steps::{Steps, as_officer, current_user, on_each};
+use crate::tools::Intent;
 use crate::tools::advice::{NO_SETUP_HINT, did_you_mean};
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::compare::format_servers;
 use crate::tools::cmu::{Command, Row, Session};
 use crate::tools::grammar::{Kind, PROMPTED, Permission};
 use crate::ui::sanitize::shown;
-use protocol::user::{ChangePassword, DeleteUser, ListUsers, UserRow, UserType};
+use protocol::user::{ChangePassword, ListUsers, UserRow, UserType};
 
 /// Returns advice if the command's first argument has to be a user type, but the operator has typed something else, as
 /// in `loginHSM alice secret`. The advice does not repeat the typed word, because that may be a password.
@@ -52,7 +53,7 @@ pub(super) fn for_missing_user(
 
     // The operator may be repeating a `deleteUser` that has reached only some servers. So find out which of the
     // command's other servers may still have the user. For any other command, `others` and `remaining` are empty.
-    let is_deletion = failed.command.permission == Some(Permission::of::<DeleteUser>());
+    let is_deletion = failed.command.intent == Intent::Delete;
     let others: Vec<_> =
         session.scope().into_iter().filter(|number| is_deletion && !lacking.contains(number)).collect();
     let user = UserRef::exactly(user_type, name);

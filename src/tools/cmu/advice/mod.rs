@@ -56,7 +56,7 @@ pub(super) use self::owner::for_limited_server;
 
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy_for};
-use super::{COMMANDS, Session};
+use super::{COMMANDS, Intent, Session};
 use crate::tools::advice::store_failure_hint;
 use client::cluster::ServerError;
 
@@ -112,7 +112,7 @@ fn for_remedy(
         // For `shareKey`, the invalid argument can be identified. Other commands refer to their help.
         Remedy::Help => sharing::diagnose(session, failed, servers)
             .or_else(|| Some(format!("help {} describes its arguments", failed.command.name))),
-        Remedy::LogIn if failed.command.name == "logoutHSM" => None,
+        Remedy::LogIn if failed.command.intent == Intent::LogOut => None,
         Remedy::LogIn => Some(login::log_in(session, failed, servers)),
         Remedy::LogInAsAnother => login::log_in_as_another(session, failed, servers),
         Remedy::Credentials => login::for_rejected_credentials(session, failed, servers),

@@ -2,7 +2,7 @@
 
 use crate::signing::approval::Approvals;
 use crate::tools::cmu::fan_out::read::success_formatter;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use client::dispatch::ServerResults;
 use client::tokens::{Submission, approve};
@@ -10,6 +10,7 @@ use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
     name: "approveToken",
+    intent: Intent::Change,
     arguments: &[FILE],
     summary: "Submit the approvals of a token",
     description: "\
@@ -33,13 +34,13 @@ struct ApproveToken {
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_restrictions()?;
+        let permit = session.permit()?;
         let file_error = |error| Stop::failed(format!("{}: {error}", self.file));
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.scope();
         session.reconnect(&scope);
-        let Submission { rehearsed: dry_runs, performed: commits } =
-            session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
+        let Submission { rehearsed: dry_runs, performed: commits } = session
+            .permitted(permit, async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
         report_failures(session, &approvals, &dry_runs);
         report_failures(session, &approvals, &commits);
 

@@ -1,5 +1,6 @@
 //! The `changePswd` command.
 
+use crate::tools::Bearing;
 use crate::tools::cmu::advice::second_factors::note_second_factor;
 use crate::tools::cmu::advice::steps::{is_user, suitable_user};
 use crate::tools::cmu::arguments::rules::{check_password, check_type};
@@ -7,7 +8,7 @@ use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Row, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use protocol::second_factor::{GetDigest, Purpose};
@@ -15,6 +16,7 @@ use protocol::user::{self, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "changePswd",
+    intent: Intent::Change,
     arguments: credentials::ARGUMENTS,
     summary: "Change a user's password",
     description: "\
@@ -40,6 +42,10 @@ impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor } = self.0;
         let user_type = UserType::parse(&type_word);
+        // This may be a repeated activation. If the cluster has not been activated, the next login fails.
+        if user_type == UserType::PreCo {
+            session.result.bearing = Bearing::Nothing;
+        }
         // Check first, so that the operator does not type a password for a command that cannot succeed. But a program
         // that was written for AWS's CMU waits for the prompts, and expects the error only afterwards. If such a
         // program may be typing, the `check_` functions accept any input, and the HSMs reject what is invalid.

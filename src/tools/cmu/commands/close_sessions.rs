@@ -3,12 +3,13 @@
 use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use protocol::user::{EndSessions, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "closeSessions",
+    intent: Intent::Change,
     arguments: &[USER_TYPE, USER_NAME],
     summary: "Log a user out everywhere",
     description: "\

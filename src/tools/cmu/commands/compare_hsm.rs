@@ -8,6 +8,7 @@
 
 use serde_json::{Value, json};
 
+use crate::tools::Bearing;
 use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
@@ -18,7 +19,7 @@ use crate::tools::cmu::compare::{
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, ParsedArgs, Permission};
 use crate::tools::sdk3::OutputFile;
 use crate::ui::{Screen, rows};
@@ -28,6 +29,7 @@ use protocol::compare::PrintKeys;
 
 pub(super) static COMMAND: Command = Command {
     name: "compareHSM",
+    intent: Intent::Read,
     arguments: &[FULL, SOURCE_SERVER, OUTPUT_FILE],
     summary: "Show how the users and keys of the HSMs differ",
     description: "\
@@ -147,7 +149,11 @@ impl Action for CompareHsm {
         warn_of_unlisted(session, "Not compared");
 
         // The closing lines about settings are printed even if the command has failed already.
-        users_and_keys_result.and(conclude_settings(session, &settings))
+        let result = users_and_keys_result.and(conclude_settings(session, &settings));
+        if matches!(result, Err(Stop::Different)) {
+            session.result.bearing = Bearing::Nothing;
+        }
+        result
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

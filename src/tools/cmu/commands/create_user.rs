@@ -1,11 +1,12 @@
 //! The `createUser` command.
 
+use crate::tools::Bearing;
 use crate::tools::cmu::arguments::rules::{check_name, check_password, check_type};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use protocol::Refusal;
@@ -14,6 +15,7 @@ use protocol::user::{self, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "createUser",
+    intent: Intent::Change,
     arguments: credentials::NEW_USER_ARGUMENTS,
     summary: "Create a user",
     description: "\
@@ -75,12 +77,16 @@ impl Action for CreateUser {
         };
 
         let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };
-        match second_factor {
+        let result = match second_factor {
             None => change.run(session, operation),
             Some(file) => file.run(session, change, operation, digest_request, |operation, new_factor| {
                 operation.second_factor = Some(new_factor);
             }),
+        };
+        if session.tally.has_failed_only_by(Refusal::UserExists, &session.scope()) {
+            session.result.bearing = Bearing::Nothing;
         }
+        result
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

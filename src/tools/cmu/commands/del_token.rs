@@ -1,13 +1,15 @@
 //! The `delToken` command.
 
 use crate::signing::token_file;
-use crate::tools::cmu::fan_out::read::{read_and_print, success_formatter};
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::fan_out::read::{print_responses, success_formatter};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Kind, Permission};
+use client::cluster::PreparedRequest;
 use protocol::quorum::DeleteTokens;
 
 pub(super) static COMMAND: Command = Command {
     name: "delToken",
+    intent: Intent::Change,
     arguments: &[FILE],
     summary: "Delete one of your tokens, or all of them",
     description: "\
@@ -36,7 +38,7 @@ enum TokenSelection {
 
 impl Action for DelToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_restrictions()?;
+        let permit = session.permit()?;
         let operation = match self.selection {
             TokenSelection::All => DeleteTokens::All,
             TokenSelection::InFile(path) => match token_file::load(&path) {
@@ -45,6 +47,11 @@ impl Action for DelToken {
             },
         };
         let success = success_formatter(session, COMMAND.name);
-        read_and_print(session, COMMAND.name, operation, |server, ()| success(server))
+        let scope = session.scope();
+        session.reconnect(&scope);
+        let responses = session.execute_change(permit, &scope, &PreparedRequest::new(operation)?);
+        print_responses(session, COMMAND.name, scope.into_iter().zip(responses).collect(), |server, ()| {
+            success(server)
+        })
     }
 }

@@ -4,13 +4,14 @@ use crate::tools::cmu::arguments::rules::check_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
 use protocol::Refusal;
 use protocol::user::{self, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "deleteUser",
+    intent: Intent::Delete,
     arguments: &[USER_TYPE, USER_NAME, ABANDON_KEYS],
     summary: "Delete a user",
     description: "\

@@ -6,13 +6,14 @@
 
 use serde_json::Value;
 
-use crate::tools::cmu::{Action, Command, Session, Stop, Tally};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Tally};
 use crate::ui::Console;
 use client::cluster::{Limitation, OpenOutcome, Server, ServerError};
 use wire::anchor::AnchorError;
 
 pub(super) static COMMAND: Command = Command {
     name: "enable_e2e",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Authenticate the servers as members of the cluster",
     description: "\

@@ -1,9 +1,11 @@
 //! The `exit` command.
 
-use crate::tools::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::Bearing;
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
+    intent: Intent::SelectAll,
     arguments: &[],
     summary: "Leave server mode",
     description: "\
@@ -19,6 +21,7 @@ struct Exit;
 
 impl Action for Exit {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        session.result.bearing = Bearing::AllServers;
         let selected_server = session.pinned.take();
         session.carry_over.note_selection(None);
         if selected_server.is_some() {

@@ -8,9 +8,9 @@ use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, USER_ID};
 use crate::tools::cmu::fan_out::read::{filter_responses, success_formatter};
 use crate::tools::cmu::fan_out::report::Report;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::is_label;
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::OutputFile;
 use client::cluster::Server;
@@ -19,6 +19,7 @@ use protocol::user::UserId;
 
 pub(super) static COMMAND: Command = Command {
     name: "findAllKeys",
+    intent: Intent::Read,
     arguments: &[USER_ID, HASH, HANDLES, OUTPUT_FILE],
     summary: "List the keys of a user, or of all users",
     description: "\
@@ -47,7 +48,8 @@ const ALL_USERS: UserRef = UserRef::Id(UserId(0));
 
 const HASH: Argument = Argument { what: "key-hash", ..Argument::word("key-hash (0/1)", Kind::Number) };
 
-const HANDLES: Argument = Argument::option("-k", "key-handles", Kind::Handle, "key-handles");
+const HANDLES: Argument =
+    Argument::option("-k", "key-handles", Kind::Handle, "key-handles").taking(KeyOfPair::Both);
 
 /// Parses a comma-separated list of handles and handle ranges, such as `6-9,131078`.
 fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {

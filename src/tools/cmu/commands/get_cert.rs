@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::send_to_all;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, certificate_kind};
@@ -10,6 +10,7 @@ use protocol::certificate::{CertificateKind, GetCertificate};
 
 pub(super) static COMMAND: Command = Command {
     name: "getCert",
+    intent: Intent::Read,
     arguments: &[FILE, TYPE],
     summary: "Write an HSM's certificate to a file (server mode)",
     description: "\

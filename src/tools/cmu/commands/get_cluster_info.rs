@@ -1,7 +1,7 @@
 //! The `getClusterInfo` command.
 
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -9,6 +9,7 @@ use protocol::device::{ListMembers, Member};
 
 pub(super) static COMMAND: Command = Command {
     name: "getClusterInfo",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Show which HSMs form the cluster, as each HSM sees it",
     description: "\

@@ -1,13 +1,14 @@
 //! The `getHSMInfo` command.
 
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Permission;
 use crate::tools::sdk3::hsm_info;
 use protocol::device::DescribeHsm;
 
 pub(super) static COMMAND: Command = Command {
     name: "getHSMInfo",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Show each HSM's serial number, memory and firmware",
     description: "\

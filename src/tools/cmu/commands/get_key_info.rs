@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::tools::cmu::fan_out::report::Report;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Permission};
 use crate::tools::sdk3::OutputFile;
 use client::cluster::Server;
@@ -10,6 +10,7 @@ use protocol::key::{DescribeKey, KeyDescription, KeyHandle, Lifetime};
 
 pub(super) static COMMAND: Command = Command {
     name: "getKeyInfo",
+    intent: Intent::Read,
     arguments: &[FLAG, KEY_HANDLE, OUTPUT_FILE],
     summary: "Show who owns a key and whom it is shared with",
     description: "\

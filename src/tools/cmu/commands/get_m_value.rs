@@ -3,12 +3,13 @@
 
 use crate::tools::cmu::arguments::{SERVICE, parse_service};
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Permission;
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
     name: "getMValue",
+    intent: Intent::Read,
     arguments: &[SERVICE],
     summary: "Show how many COs must approve a service's operations",
     description: "\

@@ -4,7 +4,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use crate::tools::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, parse_service};
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::success_formatter;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -14,6 +14,7 @@ use protocol::quorum::{self, TokenInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "getToken",
+    intent: Intent::Change,
     arguments: &[SERVICE, USER_NAME, FILE, KEY],
     summary: "Get a token that others sign to approve an operation",
     description: "\
@@ -56,7 +57,7 @@ struct GetToken {
 
 impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        session.check_restrictions()?;
+        let permit = session.permit()?;
         let Self { operation, file } = *self;
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check the file first, so that the servers do not issue tokens that cannot be saved.
@@ -65,7 +66,8 @@ impl Action for GetToken {
         let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
-        let responses = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
+        let responses =
+            session.permitted(permit, async |cluster| get_tokens(cluster, &scope, &operation).await)?;
 
         let mut tokens = Vec::new();
         let mut result = Ok(());

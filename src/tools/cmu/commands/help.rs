@@ -1,13 +1,14 @@
 //! The `help` command, which prints the list of commands, or the help text (*page*) of one command.
 
 use crate::tools::advice::successor::{Successor, successor};
-use crate::tools::cmu::{Action, COMMANDS, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, COMMANDS, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Group, Kind, LookupError, ParsedArgs, Permission};
 use crate::ui::fold;
 use protocol::Access;
 
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "help",
+    intent: Intent::Help,
     arguments: &[WORD],
     summary: "List the commands, or explain one",
     description: "\

@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 use super::enable_e2e::has_failed_authentication;
 use crate::tools::cmu::arguments::SERVER;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, ParsedArgs};
 use client::cluster::Server;
 
 pub(super) static COMMAND: Command = Command {
     name: "info",
+    intent: Intent::Read,
     arguments: &[NUMBER],
     summary: "Show how servers are reached, and who is logged in",
     description: "\

@@ -1,12 +1,13 @@
 //! The `listAttributes` command.
 
 use super::help::page;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Argument;
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
 
 pub(super) static COMMAND: Command = Command {
     name: "listAttributes",
+    intent: Intent::Read,
     arguments: &[HELP],
     summary: "List the attributes of keys, with their numbers",
     description: "\

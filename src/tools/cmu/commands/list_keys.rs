@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::tools::cmu::compare::{self, format_ranges, logged_in_crypto_user};
 use crate::tools::cmu::failure::print_failure;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::ui::sanitize::shown;
 use client::cluster::PreparedRequest;
@@ -16,6 +16,7 @@ use protocol::user::{ListUsers, UserId, UserRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listKeys",
+    intent: Intent::Read,
     arguments: &[WORD],
     summary: "List keys with their labels, owners and sharing",
     description: "\

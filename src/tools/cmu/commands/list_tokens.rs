@@ -3,7 +3,7 @@
 use super::get_token::format_token_info;
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::send_to_all;
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -11,6 +11,7 @@ use protocol::quorum::{self, TokenRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listTokens",
+    intent: Intent::Read,
     arguments: &[],
     summary: "List the tokens of each HSM, and who has approved them",
     description: "\

@@ -1,7 +1,7 @@
 //! The `listUsers` command.
 
 use crate::tools::cmu::fan_out::read::{filter_responses, print_responses, read_and_print, send_to_all};
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -9,6 +9,7 @@ use protocol::user::{self, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "listUsers",
+    intent: Intent::Read,
     arguments: &[WORD],
     summary: "List the users of each HSM",
     description: "\

@@ -7,7 +7,7 @@ use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use client::cluster::{LoggedInUser, ServerError};
@@ -17,6 +17,7 @@ use protocol::user::UserType;
 
 pub(super) static COMMAND: Command = Command {
     name: "loginHSM",
+    intent: Intent::LogIn,
     arguments: credentials::ARGUMENTS,
     summary: "Log in to the HSMs",
     description: "\

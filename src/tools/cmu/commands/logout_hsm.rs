@@ -1,12 +1,13 @@
 //! The `logoutHSM` command.
 
 use crate::tools::cmu::fan_out::read::{read_and_print, success_formatter};
-use crate::tools::cmu::{Action, Command, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
 use crate::tools::grammar::Permission;
 use protocol::session::Logout;
 
 pub(super) static COMMAND: Command = Command {
     name: "logoutHSM",
+    intent: Intent::LogOut,
     arguments: &[],
     summary: "Log out of the HSMs",
     description: "\

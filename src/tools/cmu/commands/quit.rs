@@ -1,9 +1,10 @@
 //! The `quit` command.
 
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "quit",
+    intent: Intent::Quit,
     arguments: &[],
     summary: "Disconnect from the servers and end the program",
     description: "Ends the program, in global mode or server mode. Ctrl-D on an empty line does the same.",

@@ -5,7 +5,7 @@ use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use files::{AccessError, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Token};
@@ -13,6 +13,7 @@ use protocol::user::UserType;
 
 pub(super) static COMMAND: Command = Command {
     name: "registerQuorumPubKey",
+    intent: Intent::Change,
     arguments: &[USER_TYPE, USER_NAME, TOKEN, SIGNATURE, PUBLIC_KEY],
     summary: "Register the public key for your approvals",
     description: "\

@@ -2,10 +2,11 @@
 
 use crate::tools::cmu::arguments::SERVER;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "server",
+    intent: Intent::SelectServer,
     arguments: &[SERVER],
     summary: "Send commands to one server only (server mode)",
     description: "\

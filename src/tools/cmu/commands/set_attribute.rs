@@ -5,13 +5,14 @@ use crate::tools::cmu::arguments::KEY_HANDLE;
 use crate::tools::cmu::arguments::attribute::{SETTABLE, parse_settable};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use protocol::attribute::{self, Attribute, Value};
 
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "setAttribute",
-    arguments: &[KEY_HANDLE, SETTABLE, VALUE],
+    intent: Intent::Change,
+    arguments: &[KEY_HANDLE.taking(KeyOfPair::OfAttribute), SETTABLE, VALUE],
     summary: "Change an attribute of a key",
     description: "\
 Changes an attribute of a key on every server, or in server mode on the selected one. Nothing is changed unless

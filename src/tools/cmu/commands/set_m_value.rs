@@ -4,12 +4,13 @@
 use crate::tools::cmu::arguments::{SERVICE, parse_service};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
     name: "setMValue",
+    intent: Intent::Change,
     arguments: &[SERVICE, M],
     summary: "Set how many COs must approve a service's operations",
     description: "\

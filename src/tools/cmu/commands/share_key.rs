@@ -1,11 +1,12 @@
 //! The `shareKey` command.
 
+use crate::tools::Bearing;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::arguments::{KEY_HANDLE, SHARING};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::fan_out::share::Share;
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use client::cluster::ServerError;
 use protocol::Refusal;
@@ -14,6 +15,7 @@ use protocol::quorum::ListTokens;
 
 pub(super) static COMMAND: Command = Command {
     name: "shareKey",
+    intent: Intent::Change,
     arguments: &[KEY_HANDLE, USERS, SHARING, IF_SHARED],
     summary: "Share a key with other users, or stop sharing it",
     description: "\
@@ -50,6 +52,22 @@ struct UnshareIfShared(Share);
 
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
+        let result = self.change(session);
+        if self.sharing == Sharing::Unshare
+            && session.tally.has_failed_only_by(Refusal::InvalidInput, &session.scope())
+        {
+            session.result.bearing = Bearing::Nothing;
+        }
+        result
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check.confirm()
+    }
+}
+
+impl Share {
+    fn change(&self, session: &mut Session<'_>) -> Result<(), Stop> {
         session.reconnect(&session.scope());
         // Each server assigns its own user IDs, so make sure that an ID means the same user on all of them.
         let share = Some(self.check_users(session)?);
@@ -68,10 +86,6 @@ impl Action for Share {
         change.run_after_probe(session, ListTokens, |session, servers| {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })
-    }
-
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.confirm()
     }
 }
 

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use crate::tools::Permit;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
@@ -23,7 +24,7 @@ use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, execute_plans};
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
 use client::cluster::{PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
@@ -33,6 +34,7 @@ use protocol::{Operation, Refusal};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
+    intent: Intent::Change,
     arguments: &[DESTINATION, CHOICE],
     summary: "Copy all users and keys to other servers (server mode)",
     description: "\
@@ -87,7 +89,7 @@ impl Action for SyncHsm {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
-        session.check_restrictions()?;
+        let permit = session.permit()?;
         let destinations = self.destinations(session, source)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
@@ -124,7 +126,7 @@ impl Action for SyncHsm {
         }
 
         confirm_with_banner(sync.session)?;
-        let results = sync.copy(&plans)?;
+        let results = sync.copy(permit, &plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }
@@ -332,7 +334,7 @@ impl SyncRun<'_, '_> {
     }
 
     /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
-    fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
+    fn copy(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
         let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
         let progress = TransferProgress::new(total);
         let interrupt = self.session.interrupt.clone();
@@ -342,7 +344,7 @@ impl SyncRun<'_, '_> {
                 // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
                 // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
                 let previous_interrupt = cluster.set_interrupt(Interrupt::default());
-                let copied = execute_plans(cluster, source, plans, &progress, &interrupt).await;
+                let copied = execute_plans(permit, cluster, source, plans, &progress, &interrupt).await;
                 cluster.set_interrupt(previous_interrupt);
                 copied
             },

@@ -4,7 +4,7 @@ use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::tools::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use client::copying::Key;
@@ -14,6 +14,7 @@ use protocol::masked::{InsertKey, InsertOutcome};
 
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "syncKey",
+    intent: Intent::Change,
     arguments: &[KEY_HANDLE, SERVER],
     summary: "Copy a key to another server (server mode)",
     description: "\

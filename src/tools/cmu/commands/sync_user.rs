@@ -7,7 +7,7 @@ use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::compare::{warn_if_user_stays_locked, warn_of_other_id};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_user;
 use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
-use crate::tools::cmu::{Action, Command, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -17,6 +17,7 @@ use protocol::user::{ListUsers, UserId, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncUser",
+    intent: Intent::Change,
     arguments: &[USER_ID, SERVER],
     summary: "Copy a user to another server (server mode)",
     description: "\

@@ -14,6 +14,7 @@ pub(in crate::tools::cmu) use super::change_wording::{AlreadyDone, Change, NewUs
 use super::members::record_missed_members;
 use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
+use crate::tools::Permit;
 use crate::tools::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::tools::cmu::advice::refused_login::password_mismatch_note;
 use crate::tools::cmu::advice::repair::{
@@ -33,9 +34,9 @@ impl Change {
         session: &mut Session<'_>,
         operation: O,
     ) -> Result<(), Stop> {
-        let mut pending = PendingChange::new(session, self);
         let request = PreparedRequest::new(operation)?;
-        let scope = pending.start()?;
+        let mut pending = PendingChange::new(session.permit()?, session, self);
+        let scope = pending.start();
         let prepared = pending.dry_run(&scope, &request);
         pending.commit(prepared, &request)
     }
@@ -63,9 +64,9 @@ impl Change {
         probe: P,
         build_request: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<PreparedRequest<O>, Stop>,
     ) -> Result<(), Stop> {
-        let mut pending = PendingChange::new(session, self);
         let probe = PreparedRequest::new(probe)?;
-        let scope = pending.start()?;
+        let mut pending = PendingChange::new(session.permit()?, session, self);
+        let scope = pending.start();
         let probed = pending.dry_run(&scope, &probe);
         if probed.servers().is_empty() {
             return pending.finish::<O>(&ChangeOutcome::default());
@@ -89,7 +90,7 @@ struct PendingChange<'a, 'b> {
 }
 
 impl<'a, 'b> PendingChange<'a, 'b> {
-    fn new(session: &'a mut Session<'b>, change: Change) -> Self {
+    fn new(_: Permit, session: &'a mut Session<'b>, change: Change) -> Self {
         // If a server loses its login, advice suggests a command line that logs in again. But if the user's password is
         // known to differ between servers, no single login would work on all of them, so advice points to the help.
         let user = suitable_user(session, None);
@@ -117,9 +118,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
     }
 
     /// Reconnects to the servers in scope, prints a heading such as `Creating User alice(CU) on 3 nodes`, and returns
-    /// the scope. Fails if the change is restricted.
-    fn start(&mut self) -> Result<Vec<usize>, Stop> {
-        self.session.check_restrictions()?;
+    /// the scope.
+    fn start(&mut self) -> Vec<usize> {
         let mut scope = self.session.scope();
         scope.retain(|number| !self.change.skipped.contains(number));
         self.session.reconnect(&scope);
@@ -139,7 +139,7 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         if is_global_mode && let Some(heading) = &self.change.heading {
             self.session.console.print(&format!("{heading} on {} nodes\n", scope.len()));
         }
-        Ok(scope)
+        scope
     }
 
     /// Does the dry run, during which the supervisor prompts the operator about failures.

@@ -10,6 +10,7 @@ pub(super) mod summary;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::{CopyPlan, Name};
+use crate::tools::Permit;
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
@@ -93,6 +94,7 @@ impl TransferResult {
 
 /// Executes the plans. Returns the result of each plan, and the source's failure if that ended the copying early.
 pub(super) async fn execute_plans(
+    _: Permit,
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],

@@ -5,6 +5,7 @@
 //! it. Such a family is a cluster and the clusters that were created from its backups. Extracting the object changes
 //! nothing on the source. As the destination is the only server that changes, no dry run is needed.
 
+use crate::tools::Permit;
 use crate::tools::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_without_banner;
@@ -74,12 +75,13 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
+    let permit = session.permit()?;
     let response = query_server(session, route.source, T::Kind::extract(&[command.id()]));
     let extracted = only_result(T::Kind::extracted(response, BATCH_SIZE));
     let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
 
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
-    let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
+    let mut inserted = route.insert::<T::Kind>(session, permit, &object, OnConflict::Compare);
     if let Ok(InsertOutcome::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
@@ -88,7 +90,7 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
         // fails, record the destination as unchanged, as after a dry run.
         session.tally.accepted(route.destination);
         let object = route.extract_again(session, command)?.unwrap_or(object);
-        inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
+        inserted = route.insert::<T::Kind>(session, permit, &object, OnConflict::Replace);
     }
 
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
@@ -107,7 +109,6 @@ impl CopyRoute {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
-        session.check_restrictions()?;
         if session.server(destination).is_none() {
             return Err(no_such_server(session, destination));
         }
@@ -178,13 +179,14 @@ impl CopyRoute {
     fn insert<K: Copyable>(
         self,
         session: &mut Session<'_>,
+        permit: Permit,
         object: &MaskedObject,
         on_conflict: OnConflict,
     ) -> ServerResult<InsertOutcome<K::Id>> {
         let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing: on_conflict }]) else {
             return not_sent();
         };
-        let responses = session.execute(&[self.destination], &prepare_request(insert)?);
+        let responses = session.execute_change(permit, &[self.destination], &prepare_request(insert)?);
         only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), BATCH_SIZE))
     }
 

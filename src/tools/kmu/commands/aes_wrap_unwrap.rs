@@ -11,7 +11,7 @@ use crate::tools::kmu::transport::{
     read_error, unwrap_for_caller, write_public, write_secret,
 };
 use crate::tools::kmu::wrapping::DEFAULT_IV;
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
 use files::{exists, read};
@@ -22,6 +22,7 @@ use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
     name: "aesWrapUnwrap",
+    intent: Intent::Read,
     arguments: &[MODE, FILE, WRAPPING, IV, OUT],
     summary: "Does NIST AES Wrap/Unwrap",
     description: "\

@@ -8,12 +8,13 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, NodeState, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, NodeState, Session};
 use client::tokens::{Submission, approve};
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
     name: "approveToken",
+    intent: Intent::Read,
     arguments: &[FILE],
     summary: "Approves an MxN service",
     description: "\

@@ -7,11 +7,12 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use protocol::quorum::DeleteTokens;
 
 pub(super) static COMMAND: Command = Command {
     name: "delToken",
+    intent: Intent::Read,
     arguments: &[FILE],
     summary: "delete Token(s)",
     description: "Deletes one of your tokens, or all of them.",

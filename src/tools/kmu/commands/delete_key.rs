@@ -1,9 +1,9 @@
 //! The `deleteKey` command, which deletes a key from every HSM that has it.
 
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::sdk3::format_address;
 use client::cluster::missed_by_commit;
 use client::keys::{self, DeleteError};
@@ -12,6 +12,7 @@ use protocol::key::{self, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
     name: "deleteKey",
+    intent: Intent::Delete,
     arguments: &[KEY],
     summary: "Delete Key",
     description: "Deletes one of your keys from every HSM of the cluster. The other key of a pair is kept.",
@@ -20,8 +21,9 @@ pub(super) static COMMAND: Command = Command {
     build: |args| Ok(Box::new(DeleteKey { handle: args.handle(&KEY)? })),
 };
 
-const KEY: Argument =
-    Argument::flag("-k", "key handle", Kind::Handle, "Key handle").help("handle of the key");
+const KEY: Argument = Argument::flag("-k", "key handle", Kind::Handle, "Key handle")
+    .help("handle of the key")
+    .taking(KeyOfPair::Neither);
 
 struct DeleteKey {
     handle: KeyHandle,

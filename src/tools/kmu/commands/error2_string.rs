@@ -3,11 +3,12 @@
 use crate::tools::grammar::{Argument, Kind};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::ui::hex;
 
 pub(super) static COMMAND: Command = Command {
     name: "Error2String",
+    intent: Intent::Read,
     arguments: &[RESPONSE],
     // The summary's second line describes `getCaviumPrivKey`, but AWS's KMU prints it here too.
     summary: "Converts Error codes to Strings\n                          save key handle in fake PEM format",

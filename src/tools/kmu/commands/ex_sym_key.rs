@@ -6,12 +6,13 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
     Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret,
 };
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "exSymKey",
+    intent: Intent::Read,
     arguments: &[KEY, WRAPPING, OUT, MECHANISM, WRAPPING_KEY_FILE],
     summary: "Exports a Symmetric key",
     description: "\

@@ -1,10 +1,11 @@
 //! The `exit` command, which ends the session.
 
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
+    intent: Intent::Quit,
     arguments: &[],
     summary: "Exits this application",
     description: "Ends the session, which also ends the login and deletes session keys.",

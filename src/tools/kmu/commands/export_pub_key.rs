@@ -1,14 +1,15 @@
 //! The `exportPubKey` command, which writes a public key to a file.
 
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{check_writable, write_public};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
 
 pub(super) static COMMAND: Command = Command {
     name: "exportPubKey",
+    intent: Intent::Read,
     arguments: &[KEY, OUT],
     summary: "Exports RSA/DSA/EC Public key",
     description: "Writes any user's public key to a file in PEM.",
@@ -18,7 +19,8 @@ pub(super) static COMMAND: Command = Command {
 };
 
 const KEY: Argument = Argument::flag("-k", "public-key-handle", Kind::Handle, "Key handle")
-    .help("handle of the key to be exported");
+    .help("handle of the key to be exported")
+    .taking(KeyOfPair::Public);
 const OUT: Argument =
     Argument::flag("-out", "key-file", Kind::File, "Key File").help("file to write the key to");
 

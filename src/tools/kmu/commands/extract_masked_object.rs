@@ -6,7 +6,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use files::Readers;
 use key_file::write;
 use protocol::key::KeyHandle;
@@ -14,6 +14,7 @@ use protocol::masked::{ExtractKey, MaskedObject};
 
 pub(super) static COMMAND: Command = Command {
     name: "extractMaskedObject",
+    intent: Intent::Read,
     arguments: &[KEY, FILE],
     summary: "Extracts a masked object",
     description: "\

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::session::{any_success, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::ui::hex;
 use client::keys::found_anywhere;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
 
 pub(super) static COMMAND: Command = Command {
     name: "findKey",
+    intent: Intent::Read,
     arguments: &[CLASS, TYPE, LABEL, ID, SESSION, USERS, MODULUS, KCV],
     summary: "Find Key",
     description: "\

@@ -3,11 +3,12 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use protocol::key::{DescribeKey, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
     name: "findSingleKey",
+    intent: Intent::Read,
     arguments: &[KEY],
     summary: "Find single Key",
     description: "Checks that a key is on every HSM of the cluster.",

@@ -7,11 +7,12 @@ use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genDSAKeyPair",
+    intent: Intent::Change,
     arguments: &[MODULUS, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates a DSA Key Pair",
     description: "\

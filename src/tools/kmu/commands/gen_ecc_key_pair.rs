@@ -8,13 +8,14 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use client::dispatch::logged_in_first;
 use protocol::Refusal;
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genECCKeyPair",
+    intent: Intent::Change,
     arguments: &[CURVE, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an ECC Key Pair",
     description: "\

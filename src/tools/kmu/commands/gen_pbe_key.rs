@@ -6,11 +6,12 @@ use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::Refusal;
 
 pub(super) static COMMAND: Command = Command {
     name: "genPBEKey",
+    intent: Intent::Read,
     arguments: &[
         ITERATIONS, PASSWORD, SALT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST,
     ],

@@ -10,11 +10,12 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Command, Session, page};
+use crate::tools::kmu::{Action, Command, Intent, Session, page};
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genRSAKeyPair",
+    intent: Intent::Change,
     arguments: &[MODULUS, EXPONENT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an RSA Key Pair",
     description: "\

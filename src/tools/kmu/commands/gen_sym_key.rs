@@ -8,12 +8,13 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::Refusal;
 use protocol::key::{GenerateKey, KeyHandle, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genSymKey",
+    intent: Intent::Change,
     arguments: &[TYPE, SIZE, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates a Symmetric keys",
     description: "Generates a symmetric key on one HSM and copies it to the others under the same handle.",

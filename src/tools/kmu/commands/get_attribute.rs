@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::attest::{ATTEST, attest};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{printed, random_attributes};
 use crate::ui::hex;
@@ -20,6 +20,7 @@ use protocol::key::KeyHandle;
 
 pub(super) static COMMAND: Command = Command {
     name: "getAttribute",
+    intent: Intent::Read,
     arguments: &[KEY, ATTRIBUTE, FILE, ATTEST],
     summary: "Reads an attribute from an object",
     description: "Writes one attribute of a key, or all of them, to a file, replacing its contents.",

@@ -5,7 +5,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{check_writable, write_error, write_public};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use key_file::{check_referable, fake_pem};
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
@@ -13,6 +13,7 @@ use protocol::key::{KeyClass, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
     name: "getCaviumPrivKey",
+    intent: Intent::Read,
     arguments: &[KEY, OUT],
     summary: "Saves an RSA private key handle\n                          in fake PEM format",
     description: "\

@@ -3,13 +3,14 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, certificate_kind};
 use protocol::certificate::{CertificateKind, GetCertificate};
 
 pub(super) static COMMAND: Command = Command {
     name: "getCert",
+    intent: Intent::Read,
     arguments: &[FILE, TYPE],
     summary: "Gets Partition Certificates stored on HSM",
     description: "\

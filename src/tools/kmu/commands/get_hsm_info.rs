@@ -3,12 +3,13 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::sdk3::hsm_info;
 use protocol::device::DescribeHsm;
 
 pub(super) static COMMAND: Command = Command {
     name: "getHSMInfo",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Gets the HSM Information",
     description: "Shows the serial number, memory and firmware of each HSM.",

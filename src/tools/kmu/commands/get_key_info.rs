@@ -2,11 +2,12 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session};
 use protocol::key::{DescribeKey, KeyDescription, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
     name: "getKeyInfo",
+    intent: Intent::Read,
     arguments: &[KEY],
     summary: "Get Key Info about shared users/sessions",
     description: "Shows who owns a key and with whom it is shared.",

@@ -4,11 +4,12 @@ use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use protocol::user::{ListUsers, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "getLoginFailureCount",
+    intent: Intent::Read,
     arguments: &[USER_TYPE, USER_NAME],
     summary: "Gets the login failure count of a user",
     description: "\

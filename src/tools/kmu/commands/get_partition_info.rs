@@ -3,12 +3,13 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::ui::sanitize::shown;
 use protocol::device::{DescribePartition, PartitionDescription};
 
 pub(super) static COMMAND: Command = Command {
     name: "getPartitionInfo",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Gets the Partition Information",
     description: "\

@@ -7,7 +7,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
-use crate::tools::kmu::{Action, Code, Command, NodeState, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session};
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
 use client::tokens::{TokenError, get_tokens};
@@ -16,6 +16,7 @@ use protocol::quorum::{self, Service, Token, TokenInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "getToken",
+    intent: Intent::Read,
     arguments: &[SERVICE, KEY, FILE],
     summary: "Initiate an MxN service and get Token",
     description: "\

@@ -4,10 +4,11 @@
 
 use crate::tools::grammar::{Argument, Group, HELP, Need};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, COMMANDS, Command, Session};
+use crate::tools::kmu::{Action, COMMANDS, Command, Intent, Session};
 
 pub(in crate::tools::kmu) static COMMAND: Command = Command {
     name: "help",
+    intent: Intent::Help,
     arguments: &[],
     summary: "Displays this information",
     description: "Lists the commands.",

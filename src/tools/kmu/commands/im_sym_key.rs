@@ -6,12 +6,13 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{Import, WRAPPING_KEY_FILE, read_key_value};
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::UnwrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "imSymKey",
+    intent: Intent::Change,
     arguments: &[TYPE, FILE, WRAPPING, LABEL, ID, MINIMUM, SESSION, TIMEOUT, USERS, WRAPPING_KEY_FILE, ATTEST],
     summary: "Imports a Symmetric key",
     description: "\

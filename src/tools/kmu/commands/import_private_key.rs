@@ -5,13 +5,14 @@ use crate::tools::kmu::attest::ATTEST;
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{Import, WRAPPING_KEY_FILE, read_error};
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use key_file::{PrivateKeyFile, UnsupportedKeyError, private_key};
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::wrap::UnwrapKey;
 
 pub(super) static COMMAND: Command = Command {
     name: "importPrivateKey",
+    intent: Intent::Change,
     arguments: &[LABEL, FILE, WRAPPING, ID, M_VALUE, MINIMUM, SESSION, TIMEOUT, USERS, WRAPPING_KEY_FILE, ATTEST],
     summary: "Imports RSA/DSA/EC private key",
     description: "\

@@ -5,7 +5,7 @@ use crate::tools::kmu::create::KeyReport;
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use client::dispatch::logged_in_first;
 use key_file::{UnsupportedKeyError, public_key};
@@ -13,6 +13,7 @@ use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "importPubKey",
+    intent: Intent::Change,
     arguments: &[LABEL, FILE, ID, MINIMUM, SESSION, TIMEOUT],
     summary: "Imports RSA/DSA/EC Public key",
     description: "\

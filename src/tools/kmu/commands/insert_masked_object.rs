@@ -9,7 +9,7 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::create::{Conditions, KeyReport, create};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use crate::tools::outcome::{Effect, Origin};
 use client::dispatch::{logged_in_first, send_to_first};
 use client::keys::Placement;
@@ -19,6 +19,7 @@ use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, ListLeftOut, Mask
 
 pub(super) static COMMAND: Command = Command {
     name: "insertMaskedObject",
+    intent: Intent::Change,
     arguments: &[FILE, MINIMUM, TIMEOUT],
     summary: "Inserts a masked object",
     description: "\

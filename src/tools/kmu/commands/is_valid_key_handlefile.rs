@@ -6,13 +6,14 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
 use protocol::key::KeyClass;
 
 pub(super) static COMMAND: Command = Command {
     name: "IsValidKeyHandlefile",
+    intent: Intent::Read,
     arguments: &[FILE],
     summary: "Checks if private key file has\n                          an HSM key handle or a real key",
     description: "\

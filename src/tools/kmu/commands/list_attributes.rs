@@ -1,11 +1,12 @@
 //! The `listAttributes` command of `key_mgmt_util` (KMU), which shows the names and numbers of key attributes.
 
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::attribute::Attribute;
 
 pub(super) static COMMAND: Command = Command {
     name: "listAttributes",
+    intent: Intent::Read,
     arguments: &[],
     summary: "List all attributes for getAttributes",
     description: "Shows the numbers of the attributes, for getAttribute. No HSM is contacted.",

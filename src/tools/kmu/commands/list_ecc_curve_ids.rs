@@ -2,10 +2,11 @@
 
 use crate::tools::kmu::curves::CURVES;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 
 pub(super) static COMMAND: Command = Command {
     name: "listECCCurveIds",
+    intent: Intent::Read,
     arguments: &[],
     summary: "List HSM supported ECC CurveIds",
     description: "\

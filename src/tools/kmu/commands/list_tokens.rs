@@ -7,12 +7,13 @@ use crate::tools::grammar::Permission;
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::ui::sanitize::shown;
 use protocol::quorum::{self, TokenRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listTokens",
+    intent: Intent::Read,
     arguments: &[],
     summary: "List all Tokens in the current partition",
     description: "Lists the tokens of each HSM, how long they are valid, and who has approved them.",

@@ -2,12 +2,13 @@
 
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::ui::sanitize::shown;
 use protocol::user::{self, UserRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listUsers",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Lists all users of a partition",
     description: "Shows the users of the first HSM that responds.",

@@ -6,7 +6,7 @@ use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs, Permission, Usag
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::{ServerResults, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Effect;
 use crate::tools::passwords::shown_variable;
 use crate::ui::{Input, ask_password};
@@ -18,6 +18,7 @@ use protocol::{Refusal, Secret};
 
 pub(super) static COMMAND: Command = Command {
     name: "loginHSM",
+    intent: Intent::LogIn,
     arguments: &[USER_TYPE, PASSWORD, USER_NAME],
     summary: "Login to the HSM",
     description: "\

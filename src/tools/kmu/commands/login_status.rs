@@ -2,11 +2,12 @@
 
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use protocol::user::UserType;
 
 pub(super) static COMMAND: Command = Command {
     name: "loginStatus",
+    intent: Intent::Read,
     arguments: &[],
     summary: "Gets the Login Information",
     description: "Shows the type of the user who is logged in on at least one HSM. No HSM is contacted.",

@@ -3,12 +3,13 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::{any_success, states};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session};
 use client::login::log_out;
 use protocol::session::Logout;
 
 pub(super) static COMMAND: Command = Command {
     name: "logoutHSM",
+    intent: Intent::LogOut,
     arguments: &[],
     summary: "Logout from the HSM",
     description: "Logs out of every HSM of the cluster.",

@@ -5,7 +5,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, NodeState, Session, create};
+use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, create};
 use crate::ui::{Input, InputKind};
 use client::keys::copy_to_others;
 use protocol::attribute::{self, Attribute, Value};
@@ -13,6 +13,7 @@ use protocol::key::KeyHandle;
 
 pub(super) static COMMAND: Command = Command {
     name: "setAttribute",
+    intent: Intent::Change,
     arguments: &[KEY, ATTRIBUTE],
     summary: "Sets an attribute of an object",
     description: "\

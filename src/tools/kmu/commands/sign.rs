@@ -5,13 +5,14 @@ use crate::tools::kmu::session::{first, states};
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
 use crate::tools::kmu::transport::{check_no_private_key, check_writable, keep_input};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use files::Readers;
 use key_file::write;
 use protocol::key::{self, KeyHandle, SignMechanism};
 
 pub(super) static COMMAND: Command = Command {
     name: "sign",
+    intent: Intent::Read,
     arguments: &[MESSAGE, KEY, MECHANISM, SIGNATURE],
     summary: "Generates a signature",
     description: "\

@@ -8,7 +8,7 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{nodes_with, read_error};
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use files::read;
 use protocol::flags::Flags;
@@ -19,6 +19,7 @@ use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
     name: "unWrapKey",
+    intent: Intent::Change,
     arguments: &[
         FILE, WRAPPING, SESSION, MINIMUM, TIMEOUT, AAD, TAG_SIZE, IV_FILE, ATTEST, MECHANISM, HASH, NEX, USERS, M_VALUE,
         NO_HEADER, OPTIONAL_LABEL, ID, TYPE, CLASS, IV,

@@ -1,17 +1,18 @@
 //! The `verify` command of `key_mgmt_util` (KMU), which verifies a file's signature with a public key in the HSMs.
 
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use files::read;
 use protocol::Refusal;
 use protocol::key::{KeyHandle, SignMechanism, Verify as Operation};
 
 pub(super) static COMMAND: Command = Command {
     name: "verify",
+    intent: Intent::Read,
     arguments: &[MESSAGE, SIGNATURE, KEY, MECHANISM],
     summary: "Verifies a signature",
     description: "Verifies a file's signature with any user's public key.",
@@ -31,8 +32,9 @@ const MESSAGE: Argument =
     Argument::flag("-f", "message-file", Kind::File, "Message file").help("file that was signed");
 const SIGNATURE: Argument =
     Argument::flag("-s", "signature-file", Kind::File, "Signature file").help("file with the signature");
-const KEY: Argument =
-    Argument::flag("-k", "public-key-handle", Kind::Handle, "Private Key").help("handle of the public key");
+const KEY: Argument = Argument::flag("-k", "public-key-handle", Kind::Handle, "Private Key")
+    .help("handle of the public key")
+    .taking(KeyOfPair::Public);
 
 struct Verify {
     file: String,

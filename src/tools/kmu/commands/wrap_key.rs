@@ -1,6 +1,6 @@
 //! The `wrapKey` command, which encrypts a key with another key inside an HSM, and writes the result to a file.
 
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
@@ -8,7 +8,7 @@ use crate::tools::kmu::transport::{
     nodes_with, quiet_step, write_public,
 };
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
-use crate::tools::kmu::{Action, Code, Command, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyHandle};
@@ -18,6 +18,7 @@ use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
     name: "wrapKey",
+    intent: Intent::Read,
     arguments: &[KEY, WRAPPING, OUT, MECHANISM, AAD, HASH, NO_HEADER, IV, IV_FILE, TAG_SIZE],
     summary: "Wraps a key from from HSM using the specified handle",
     description: "\
@@ -41,7 +42,8 @@ token for service 6 (MANAGE_KEY). If the wrapping key has one, it consumes a tok
 const KEY: Argument = Argument::flag("-k", "exported-key-handle", Kind::Handle, "key to be wrapped")
     .help("handle of the key to be wrapped");
 const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Handle, "wrapping Key handle")
-    .help("handle of an AES key or an RSA public key with OBJ_ATTR_WRAP");
+    .help("handle of an AES key or an RSA public key with OBJ_ATTR_WRAP")
+    .taking(KeyOfPair::Public);
 const OUT: Argument =
     Argument::flag("-out", "output-file", Kind::File, "Wrapped Key File").help("file to write to");
 const IV_FILE: Argument = Argument::option("-iv_file", "IV file", Kind::File, "IV file")
