@@ -143,9 +143,6 @@ impl Clusters {
 
     /// Injects a fault. The clone's servers are numbered after the original's. `tool` is connected now.
     pub(crate) fn inject(&self, fault: &FaultSpec, tool: Option<Tool>) -> Result<(), ClustersError> {
-        if !files::rehearsal::is_active() {
-            self.require_directives()?;
-        }
         let mut injected = self.injected.borrow_mut();
         // The upper 32 bits are the process ID, which keeps fault IDs unique among the programs that share the HSMs.
         let id = FaultId((u64::from(process::id()) << 32) + injected.len() as u64);

@@ -133,10 +133,6 @@ impl Clusters {
         }
     }
 
-    pub(crate) fn require_directives(&self) -> Result<(), ClustersError> {
-        if self.kind.accepts_directives { Ok(()) } else { Err(ClustersError::NotDevelopment) }
-    }
-
     /// Checks that the development cluster has the size and type that a `#! cluster` directive states. HSMs from a
     /// configuration always pass: the user chose them, and the commands' output shows any difference.
     pub(crate) fn check_cluster(&self, nodes: u32, kind: TypeArguments) -> Result<(), ClustersError> {
@@ -159,7 +155,6 @@ impl Clusters {
 
     /// Fails unless a clone can be created.
     pub(crate) fn check_clone(&self) -> Result<(), ClustersError> {
-        self.require_directives()?;
         if self.clone.get().is_some() || self.directory.iter().any(|it| it.join(CLONE_DIRECTORY).exists()) {
             return Err(ClustersError::SecondClone);
         }

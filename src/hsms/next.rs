@@ -22,7 +22,6 @@ pub(crate) fn parse(words: &[&str]) -> Option<Vec<Choice>> {
 impl Clusters {
     /// Adds the numbers to the list from which the HSMs take them. If any number cannot be used, none is added.
     pub(crate) fn choose(&self, choices: &[Choice]) -> Result<(), ClustersError> {
-        self.require_directives()?;
         for hsm in self.injectors.borrow().iter() {
             choices.iter().try_for_each(|choice| hsm.check_choice(*choice))?;
         }

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::{Directive, Guard};
+use super::{Directive, Guard, Impact};
 use crate::ui::{
     Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, Event, Input, InputKind,
     InputStatus, Message, Place, Progress, Reply,
@@ -38,12 +38,13 @@ impl<'c, D: Director> Directed<'c, D> {
     /// If the prompt gets no answer, the command is likely to fail, and no deletion may follow that failure. A set-up
     /// below a postponed deletion waits too, because it may rely on the deletion, as by creating the user again.
     fn must_wait(&self, DirectiveLine { text, below, .. }: &DirectiveLine) -> bool {
+        let impact = Directive::impact_of(text);
         if self.postponed.is_empty() {
             matches!(below, Below::Other | Below::End)
                 && self.guard.policy().is_protective()
-                && Directive::is_deletion(text)
+                && impact == Impact::Deletes
         } else {
-            Directive::is_deletion(text) || Directive::is_setup(text)
+            matches!(impact, Impact::Deletes | Impact::Prepares)
         }
     }
 

@@ -2,8 +2,8 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::Directive;
 use super::stop::{Decision, Hazard, OnError, Policy, decide};
+use super::{Directive, Impact};
 use crate::tools::outcome::{CommandResult, ErrorKind};
 use crate::tools::{Bearing, Restrictions, Step};
 use crate::ui::Place;
@@ -134,7 +134,7 @@ impl Guard {
     /// Returns the reason why a directive may not run, if there is one. A directive has a login and servers of its own,
     /// so only a deletion is restricted.
     pub(crate) fn restriction_on(&self, directive: &Directive<'_>) -> Option<String> {
-        if directive.deletes() { self.restrictions().on_deletion } else { None }
+        if directive.impact == Impact::Deletes { self.restrictions().on_deletion } else { None }
     }
 
     /// Returns the first line of the current file that has stopped the run, if one has.

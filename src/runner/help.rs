@@ -1,7 +1,7 @@
 //! Help and Tab completion for directives, the lines that begin with `#!`. Both are derived from [`FORMS`], which has
 //! the syntax of each directive, and from [`FAULTS`].
 
-use super::directive::{FORMS, HELP};
+use super::directive::{FORMS, Form};
 use crate::tools::Tool;
 use crate::ui::{Candidate, Completion, fold};
 
@@ -34,7 +34,7 @@ const WRAP_INDENT: usize = 6;
 
 /// Returns the output of `#! help`.
 pub(crate) fn page() -> String {
-    let forms: String = FORMS.iter().map(|(_, form)| format!("  #! {}\n", syntax(form))).collect();
+    let forms: String = FORMS.iter().map(|form| format!("  #! {}\n", syntax(form.syntax))).collect();
     fold(&format!("The directives of a test cluster:\n{forms}{FAULTS}"), COLUMNS, WRAP_INDENT)
 }
 
@@ -56,10 +56,10 @@ pub(super) fn complete(text: &str, servers: usize) -> Completion {
     let takes_path = |keyword: &str| {
         FORMS
             .iter()
-            .any(|(name, form)| *name == keyword && (form.ends_with("PATH") || form.ends_with("FILE")))
+            .any(|it| it.keyword() == keyword && (it.syntax.ends_with("PATH") || it.syntax.ends_with("FILE")))
     };
     match typed.as_slice() {
-        [] => FORMS.iter().map(|(keyword, _)| *keyword).chain([HELP]).map(str::to_owned).collect(),
+        [] => FORMS.iter().map(Form::keyword).map(str::to_owned).collect(),
         ["server"] => (0..servers).map(|number| number.to_string()).chain(["all".to_owned()]).collect(),
         ["server", _, words @ ..] => next_words(fault_phrases(), words),
         ["next"] => ["key", "user"].into_iter().map(str::to_owned).collect(),

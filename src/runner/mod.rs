@@ -31,14 +31,14 @@ mod stop;
 
 use std::cell::{Cell, RefCell};
 
-use crate::hsms::Clusters;
+use crate::hsms::{Clusters, ClustersError};
 use crate::tools::Tool;
 use hsmd::faults::FaultSpec;
 
 pub use commands::run;
 pub(crate) use commands::{EndCause, run_commands};
 pub(crate) use directed::{Directed, Director};
-pub(crate) use directive::{Directive, directive};
+pub(crate) use directive::{Action, Directive, Impact, Needs, directive};
 pub(crate) use error::{DirectiveError, RunnerError};
 pub(crate) use file::{ShownFile, is_encoded};
 pub(crate) use guard::Guard;
@@ -104,33 +104,43 @@ impl Runner {
     ///
     /// If the text is not a directive, or the directive fails on this cluster.
     pub fn run_directive(&self, directive: &str) -> Result<(), RunnerError> {
-        match Directive::parse(directive)? {
-            directive if directive.begins_session() && self.tool.get().is_some() => {
-                Err(RunnerError::InSession)
+        let directive = Directive::parse(directive)?;
+        if directive.impact == Impact::BeginsSession && self.tool.get().is_some() {
+            return Err(RunnerError::InSession);
+        }
+        self.obey(&directive).map(drop)
+    }
+
+    /// Carries out a directive, apart from starting the session that it may ask for. Returns what a person should be
+    /// told about it.
+    fn obey(&self, directive: &Directive<'_>) -> Result<Option<String>, RunnerError> {
+        self.admit(directive)?;
+        match &directive.action {
+            Action::Fault(fault) => {
+                self.inject(fault)?;
+                return Ok(Some(format!("FAULT ON PURPOSE: {fault}")));
             }
-            Directive::Options(arguments) => {
-                self.apply_options(arguments);
-                Ok(())
-            }
-            Directive::SetupFile(path) => self.set_up_from(path),
-            // The caller chooses the tool when it starts the session.
-            Directive::Tool(..) => Ok(()),
-            Directive::Cluster(nodes, kind) => Ok(self.clusters.check_cluster(nodes, kind)?),
-            Directive::Clone(nodes) => self.create_clone(nodes),
+            Action::Sign(line) => return self.sign(line).map(Some),
+            Action::Options(arguments) => self.apply_options(*arguments),
+            Action::Setup(line) => self.set_up_line(line)?,
+            Action::SetupFile(path) => self.set_up_from(path)?,
+            Action::Cluster(nodes, kind) => self.clusters.check_cluster(*nodes, *kind)?,
+            Action::Clone(nodes) => self.create_clone(*nodes)?,
+            Action::Next(choices) => self.clusters.choose(choices)?,
             // Outside a transcript there is nothing to compare the file with, so it is only shown.
-            Directive::File(path) => {
-                crate::ui::report(ShownFile::read(path)?.text.trim_end());
-                Ok(())
-            }
-            Directive::Help => {
-                self.clusters.require_directives()?;
-                crate::ui::report(&help::page());
-                Ok(())
-            }
-            Directive::Setup(line) => self.set_up_line(line),
-            Directive::Fault(fault) => self.inject(&fault),
-            Directive::Next(choices) => Ok(self.clusters.choose(&choices)?),
-            Directive::Sign(line) => self.sign(line).map(drop),
+            Action::File(path) => crate::ui::report(ShownFile::read(path)?.text.trim_end()),
+            Action::Help => crate::ui::report(&help::page()),
+            Action::Tool(..) => {}
+        }
+        Ok(None)
+    }
+
+    /// Fails unless the directive is allowed on this cluster.
+    fn admit(&self, directive: &Directive<'_>) -> Result<(), RunnerError> {
+        if directive.needs.are_met_by(self.clusters.kind) {
+            Ok(())
+        } else {
+            Err(ClustersError::NotDevelopment.into())
         }
     }
 

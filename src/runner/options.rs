@@ -10,7 +10,7 @@ use crate::ui::{self, TerminalMode};
 use clap::{Args, Command, FromArgMatches, ValueEnum, value_parser};
 use std::path::PathBuf;
 
-use super::{Directive, OnError};
+use super::{Action, OnError};
 use crate::tools::cmu::{Caution, OnRefusal, Unreachable};
 use crate::tools::kmu::Build;
 use wire::Limits;
@@ -163,9 +163,10 @@ impl SessionArguments {
     /// However, `--on-refusal ignore` also makes some refusals count as success. If the recorded `script` states
     /// `--on-error stop`, its replay would stop at such a refusal, so the line then keeps `--on-refusal ignore`.
     pub(crate) fn directive(self, script: &str) -> Option<String> {
-        let states_stop = script.lines().filter_map(Directive::in_line).any(|directive| {
-            matches!(directive, Directive::Options(Self { on_error: Some(OnError::Stop), .. }))
-        });
+        let states_stop = script
+            .lines()
+            .filter_map(Action::in_line)
+            .any(|action| matches!(action, Action::Options(Self { on_error: Some(OnError::Stop), .. })));
         let needs_ignore = states_stop && self.on_refusal == Some(RefusalAnswer::Ignore);
         let options = [
             needs_ignore.then(|| "--on-refusal ignore".to_owned()),

@@ -11,8 +11,8 @@ use std::sync::atomic::Ordering;
 
 use super::commands::Finished;
 use super::{
-    Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Runner, RunnerError,
-    SessionOptions, SessionStatus, code, directive, help, run_commands,
+    Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Runner,
+    RunnerError, SessionOptions, SessionStatus, code, directive, help, run_commands,
 };
 use crate::hsms::{ClustersError, Site};
 use crate::tools::outcome::Effect;
@@ -39,8 +39,8 @@ pub(crate) struct Piped {
     /// The tool of this program.
     own_tool: Tool,
     driver: Driver,
-    /// The cluster that `#! tool … on …` has chosen for the current session, if any.
-    site: Cell<Option<Site>>,
+    /// The tool of the current session, and the cluster that `#! tool … on …` has chosen for it, if any.
+    target: Cell<Target>,
     /// Why the last directive has ended the current session, if it has.
     stop: RefCell<Option<Stop>>,
     /// Whether the current session has logged in or ended. Until then, it is as good as a new session of the same tool.
@@ -75,7 +75,7 @@ pub(crate) enum ScriptEnd {
 /// The reason why a session ends before its input does.
 enum Stop {
     /// A directive has requested a new session.
-    Next(Tool, Option<Site>),
+    Next(Target),
     Failed(DirectiveError),
 }
 
@@ -87,7 +87,7 @@ impl Piped {
             runner,
             own_tool,
             driver,
-            site: Cell::default(),
+            target: Cell::new((own_tool, None)),
             stop: RefCell::default(),
             is_used: Cell::default(),
             was_cut_short: Cell::default(),
@@ -98,7 +98,7 @@ impl Piped {
     /// Works like [`new`](Self::new), for a person who takes over a session that is already open.
     pub(crate) fn take_over((tool, site): Target, runner: Rc<Runner>) -> Rc<Self> {
         let piped = Self::new(tool, runner, Driver::Person);
-        piped.site.set(site);
+        piped.target.set((tool, site));
         piped.is_used.set(true);
         piped
     }
@@ -119,17 +119,15 @@ impl Piped {
         console: &mut dyn Console,
         mut session: impl FnMut(&mut dyn Console, &Runner, Target, SessionOptions) -> Result<Ending, E>,
     ) -> Result<u8, E> {
-        let Self { runner, own_tool, site, stop, is_used, was_cut_short, .. } = self;
-        let mut tool = *own_tool;
+        let Self { runner, target, stop, is_used, was_cut_short, .. } = self;
         let mut worst = 0;
 
         loop {
             let options = runner.options(SessionOptions::default());
             let stops_at_failure = runner.guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop;
-            runner.tool.set(Some(tool));
             is_used.set(false);
             let ending =
-                runner.clusters.protection.apply(|| session(console, runner, (tool, site.get()), options))?;
+                runner.clusters.protection.apply(|| session(console, runner, target.get(), options))?;
             let (Ending::Lines(exit_code) | Ending::Last(exit_code)) = ending;
             worst = code::worse(worst, exit_code);
 
@@ -145,10 +143,7 @@ impl Piped {
 
             match next {
                 Some(Stop::Failed(error)) => return Err(error.into()),
-                Some(Stop::Next(next_tool, next_site)) if may_continue => {
-                    tool = next_tool;
-                    site.set(next_site);
-                }
+                Some(Stop::Next(next)) if may_continue => target.set(next),
                 Some(Stop::Next(..)) | None => return Ok(code::worse(worst, self.directives_code.get())),
             }
         }
@@ -158,8 +153,8 @@ impl Piped {
     /// directive has asked for another session, which [`run_sessions`](Self::run_sessions) can then start.
     pub(crate) fn resume_after_take_over(&self) -> bool {
         self.runner.end_session();
-        let Some(Stop::Next(_, site)) = self.stop.take() else { return false };
-        self.site.set(site);
+        let Some(Stop::Next(target)) = self.stop.take() else { return false };
+        self.target.set(target);
         true
     }
 
@@ -285,8 +280,8 @@ impl Piped {
             }
             Err(error) => {
                 ui::report(&format!("{}: warning: ignored {}: {error}", own_tool.name(), shown()));
-                if let (RunnerError::Clusters(ClustersError::NotDevelopment), Ok(Directive::Fault(fault))) =
-                    (&error, Directive::parse(text))
+                if let (RunnerError::Clusters(ClustersError::NotDevelopment), Some(Action::Fault(fault))) =
+                    (&error, Action::in_line(line))
                     && !fault.what.removes_data()
                 {
                     ui::report(&format!("On a lasting cluster, run `hsmd fault DIR {fault}` in a shell"));
@@ -302,53 +297,34 @@ impl Piped {
 
     /// Runs a directive, given the text after `#!`. Returns a [`Stop`] if the current session must end.
     fn run_directive(&self, text: &str) -> Result<Option<Stop>, RunnerError> {
-        let current = self.runner.tool.get().unwrap_or(self.own_tool);
+        let current = self.target.get();
         // The program starts its first session before it reads any directive. Until that session is used, it can serve
         // as the new one that a directive asks for. Outside a test cluster, a used session can serve too.
         let counts_as_new = !self.is_used.get() || !self.runner.clusters.kind.accepts_directives;
 
-        match Directive::parse(text)? {
-            Directive::Tool(tool, None) if counts_as_new && tool == current && self.site.get().is_none() => {
-                Ok(None)
-            }
-            Directive::Options(arguments) => {
-                let before = self.runner.arguments();
-                self.runner.apply_options(arguments);
-                if counts_as_new && self.runner.arguments() == before {
-                    return Ok(None);
-                }
-                // If the current session counts as new, its replacement stays on the cluster that `#! tool` has chosen.
-                let site = if counts_as_new { self.site.get() } else { None };
-                Ok(Some(Stop::Next(current, site)))
-            }
-            Directive::Tool(tool, _) if tool != self.own_tool && self.driver != Driver::Script => {
-                Err(RunnerError::OtherTool)
-            }
-            Directive::Tool(_, Some(Site::Clone)) if self.runner.clusters.clone_size().is_none() => {
-                Err(RunnerError::NoClone)
-            }
-            Directive::Tool(tool, site) => Ok(Some(Stop::Next(tool, site))),
-            Directive::Clone(nodes) => {
-                self.runner.create_clone(nodes).map(|()| Some(Stop::Next(current, None)))
-            }
-            Directive::Fault(fault) if self.driver == Driver::Person => {
-                self.runner.inject(&fault)?;
-                ui::report(&format!("FAULT ON PURPOSE: {fault}"));
-                Ok(None)
-            }
-            Directive::Sign(line) if self.driver == Driver::Person => {
-                ui::report(self.runner.sign(line)?.trim_end());
-                Ok(None)
-            }
-            Directive::Fault(_)
-            | Directive::File(_)
-            | Directive::Help
-            | Directive::Cluster(..)
-            | Directive::Next(_)
-            | Directive::Setup(_)
-            | Directive::Sign(_)
-            | Directive::SetupFile(_) => self.runner.run_directive(text).map(|()| None),
+        let directive = Directive::parse(text)?;
+        let options_before = self.runner.arguments();
+        if let Some(note) = self.runner.obey(&directive)?.filter(|_| self.driver == Driver::Person) {
+            ui::report(note.trim_end());
         }
+
+        let next = match directive.action {
+            _ if directive.impact != Impact::BeginsSession => None,
+            Action::Tool(tool, None) if counts_as_new && (tool, None) == current => None,
+            Action::Tool(tool, _) if tool != self.own_tool && self.driver != Driver::Script => {
+                return Err(RunnerError::OtherTool);
+            }
+            Action::Tool(_, Some(Site::Clone)) if self.runner.clusters.clone_size().is_none() => {
+                return Err(RunnerError::NoClone);
+            }
+            Action::Tool(tool, site) => Some((tool, site)),
+            // If the current session counts as new, its replacement stays on the cluster that `#! tool` has chosen.
+            Action::Options(_) if counts_as_new => {
+                (self.runner.arguments() != options_before).then_some(current)
+            }
+            _ => Some((current.0, None)),
+        };
+        Ok(next.map(Stop::Next))
     }
 
     /// Returns whether a failed directive ends the input. It never does for a person.

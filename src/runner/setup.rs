@@ -12,7 +12,7 @@
 use std::path::{Path, PathBuf};
 
 use super::setup_session::SetupSession;
-use super::{Directive, Runner, RunnerError, directive};
+use super::{Action, Runner, RunnerError, directive};
 use crate::tools::outcome::{Account, Effect};
 use crate::tools::{Intent, Tool, redact_for_any_tool};
 use crate::ui;
@@ -131,7 +131,7 @@ impl Runner {
         };
         // A directive ends a shared session. The exception is `#! next`, which only chooses the numbers of later keys
         // or users, and so has the same effect in any session.
-        if !matches!(Directive::parse(directive), Ok(Directive::Next(_))) {
+        if !matches!(Action::in_line(line), Some(Action::Next(_))) {
             self.finish(open)?;
         }
         self.run_directive(directive)
@@ -213,7 +213,6 @@ impl Runner {
     /// Runs one command, and leaves its session in `open` if the next command may share it. Answers to prompts, such as
     /// `y`, and `quit` are ignored, so that an ordinary script can serve as a set-up.
     fn run_command(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), RunnerError> {
-        self.clusters.require_directives()?;
         if self.environment.cancellation.is_raised() {
             return Err(RunnerError::Interrupted);
         }

@@ -16,7 +16,7 @@ use files::{AccessError, Readers};
 use protocol::user::is_name;
 
 #[derive(Parser)]
-#[command(disable_help_flag = true)]
+#[command(disable_help_flag = true, no_binary_name = true)]
 struct SignDirective {
     /// A private key file, which is not encrypted.
     #[arg(long, value_name = "FILE", required_unless_present = "officer", conflicts_with = "officer")]
@@ -49,9 +49,8 @@ enum SignDirectiveError {
 }
 
 impl Runner {
-    /// Runs the directive, given the text after `#!`. Returns a report with one line for each file written.
+    /// Runs the directive, given the text after `#! sign`. Returns a report with one line for each file written.
     pub(super) fn sign(&self, line: &str) -> Result<String, RunnerError> {
-        self.clusters.require_directives()?;
         self.clusters
             .protection
             .apply(|| self.run_sign(line))

@@ -12,7 +12,7 @@ use clap::Args;
 
 use super::origins::{NextRun, Origins};
 use super::setup::FileState;
-use super::{Directive, Runner, RunnerError, Setup};
+use super::{Action, Runner, RunnerError, Setup};
 use crate::hsms::dev::TypeArguments;
 use crate::hsms::{ClusterPlan, Clusters, Lifetime, Storage};
 use crate::ui;
@@ -45,7 +45,7 @@ impl ClusterPlan {
     #[must_use]
     pub fn as_stated_in(self, text: &str) -> Self {
         let stated = files::lines(text).find_map(|line| {
-            let Directive::Cluster(nodes, kind) = Directive::in_line(line)? else { return None };
+            let Action::Cluster(nodes, kind) = Action::in_line(line)? else { return None };
             Some((nodes, kind))
         });
         let Some((nodes, kind)) = stated else { return self };

@@ -115,10 +115,10 @@ pub(crate) enum FindingKind {
     NoPassword,
     /// The text names what the line has, such as `a hidden line`.
     #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
-    NeedsTestCluster(&'static str),
+    NeedsTestCluster(String),
     #[error(
         "{}, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
-        Self::NeedsTestCluster("a fault")
+        Self::NeedsTestCluster("a fault".to_owned())
     )]
     FaultOnLastingCluster,
 

@@ -22,7 +22,9 @@ use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
 use crate::hsms::Unused;
-use crate::runner::{self, Directive, EndCause, Guard, Hazard, Origins, Runner, ShownFile, directive_help};
+use crate::runner::{
+    self, Action, Directive, EndCause, Guard, Hazard, Origins, Runner, ShownFile, directive_help,
+};
 use crate::tools::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::tools::{Session, Tool};
 
@@ -235,10 +237,10 @@ impl Journal {
             return self.log().findings.push(FindingKind::Withheld(message).at(number));
         }
 
-        match parsed {
-            Ok(Directive::File(path)) => return self.log().show_file(number, &stage.typed(path)),
-            Ok(Directive::Setup(_) | Directive::SetupFile(_)) => self.log().has_set_up = true,
-            Ok(Directive::Help) => self.log().hints.push(directive_help()),
+        match parsed.map(|directive| directive.action) {
+            Ok(Action::File(path)) => return self.log().show_file(number, &stage.typed(path)),
+            Ok(Action::Setup(_) | Action::SetupFile(_)) => self.log().has_set_up = true,
+            Ok(Action::Help) => self.log().hints.push(directive_help()),
             Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
             // A stage may have directives of its own, so leave it to the stage to reject this one.
             Err(_) => {}

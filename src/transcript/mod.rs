@@ -112,6 +112,6 @@ pub(crate) use read::saved_text::Kind;
 pub use read::saved_text::SavedText;
 pub use report::diff::diff;
 pub(crate) use report::playback::Playback;
-pub(crate) use runbook::{Prepared, Runbook, first_test_step, refuse_standard_streams};
+pub(crate) use runbook::{Prepared, Runbook, refuse_directives};
 pub(crate) use severity::Severity;
 pub use stage::Stage;

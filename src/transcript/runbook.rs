@@ -17,7 +17,7 @@ use super::read::layout::{Layout, Line};
 use super::read::{conflict, plain, turns};
 use super::{Playback, Player, Strictness};
 use crate::hsms::ClusterKind;
-use crate::runner::{Directive, Runner};
+use crate::runner::{Action, Directive, Impact, Needs, Runner};
 use files::Protection;
 
 /// The lines and the turns of a file.
@@ -136,9 +136,7 @@ impl Runbook {
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
         errors.extend(first_standard_stream(filled.parsed_lines()));
-        if !cluster.accepts_directives {
-            errors.extend(first_test_only_step(filled.parsed_lines()));
-        }
+        errors.extend(first_forbidden_step(filled.parsed_lines(), cluster));
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
     }
@@ -147,7 +145,7 @@ impl Runbook {
     /// arguments of `--var`.
     pub(crate) fn setup_files(&self, given: &[String]) -> Vec<String> {
         let path_in = |parsed: &ParsedLine| {
-            let Directive::SetupFile(path) = parsed.directive()? else { return None };
+            let Action::SetupFile(path) = parsed.directive()?.action else { return None };
             Some(path.to_owned())
         };
         self.filled(given, ClusterKind::THROW_AWAY).parsed_lines().filter_map(path_in).collect()
@@ -201,18 +199,18 @@ impl Runbook {
     }
 }
 
-/// Fails if a script has `#! file` with a standard stream.
-pub(crate) fn refuse_standard_streams(script: &str) -> Result<(), Finding> {
-    match first_standard_stream(ParsedLine::of_lines(script.lines()).iter()) {
-        Some(error) => Err(error),
-        None => Ok(()),
-    }
+/// Fails if a script has a directive that cannot be recorded on this cluster.
+pub(crate) fn refuse_directives(script: &str, cluster: ClusterKind) -> Result<(), Finding> {
+    let lines = ParsedLine::of_lines(script.lines());
+    first_forbidden_step(lines.iter(), cluster)
+        .or_else(|| first_standard_stream(lines.iter()))
+        .map_or(Ok(()), Err)
 }
 
 /// Reports the first `#! file` that names a standard stream, such as `/dev/stdout`.
 fn first_standard_stream<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) -> Option<Finding> {
     for (number, parsed) in (1..).zip(parsed_lines) {
-        if let Some(Directive::File(path)) = parsed.directive()
+        if let Some(Directive { action: Action::File(path), .. }) = parsed.directive()
             && files::is_standard_stream(path)
         {
             return Some(FindingKind::FileIsStandardStream.at(number));
@@ -221,23 +219,23 @@ fn first_standard_stream<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>)
     None
 }
 
-/// Reports the first line of a script that may run only on a test cluster, such as `#! setup` or an injected fault.
-pub(crate) fn first_test_step(script: &str) -> Option<Finding> {
-    first_test_only_step(ParsedLine::of_lines(script.lines()).iter())
-}
-
-fn first_test_only_step<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) -> Option<Finding> {
+/// Reports the first line that the cluster does not allow, such as `#! setup` on a lasting cluster.
+fn first_forbidden_step<'s>(
+    parsed_lines: impl Iterator<Item = &'s ParsedLine>,
+    cluster: ClusterKind,
+) -> Option<Finding> {
     (1..).zip(parsed_lines).find_map(|(number, parsed)| {
-        let kind = if parsed.source == Source::Hidden {
-            FindingKind::NeedsTestCluster("a hidden line")
-        } else if matches!(parsed.directive()?, Directive::Fault(_)) && files::rehearsal::is_active() {
-            return None;
-        } else if let Directive::Fault(fault) = parsed.directive()?
-            && !fault.what.removes_data()
-        {
-            FindingKind::FaultOnLastingCluster
-        } else {
-            FindingKind::NeedsTestCluster(parsed.directive()?.only_for_tests()?)
+        if parsed.source == Source::Hidden && !cluster.accepts_directives {
+            return Some(FindingKind::NeedsTestCluster("a hidden line".to_owned()).at(number));
+        }
+        let directive = parsed.directive().filter(|directive| !directive.needs.are_met_by(cluster))?;
+        let kind = match (directive.needs, directive.impact) {
+            (Needs::Faults, Impact::Deletes) => FindingKind::NeedsTestCluster("a fault".to_owned()),
+            (Needs::Faults, _) => FindingKind::FaultOnLastingCluster,
+            (Needs::Nothing | Needs::TestCluster, _) => {
+                let keyword = parsed.text.split_once("#!")?.1.split_whitespace().next()?;
+                FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
+            }
         };
         Some(kind.at(number))
     })

@@ -14,7 +14,7 @@ use hsmd::faults::FaultSpec;
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use crate::programs::error::ProgramError;
-use crate::runner::{CheckMode, Directive, Runner, code};
+use crate::runner::{Action, CheckMode, Runner, code};
 use crate::tools::Tool;
 use crate::transcript::check::{case, verdict};
 use crate::transcript::text_file::TextFile;
@@ -205,12 +205,7 @@ impl Recording<'_> {
     /// the output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
-        if !hsms.kind().accepts_directives
-            && let Some(error) = transcript::first_test_step(script)
-        {
-            return Err(error);
-        }
-        transcript::refuse_standard_streams(script)?;
+        transcript::refuse_directives(script, hsms.kind())?;
 
         let record = |runner: &Runner| {
             for directive in self.directives {
@@ -228,12 +223,12 @@ impl Recording<'_> {
         // First update the directives that the script already has. A line for which the closure returns `None` is
         // removed.
         let mut cluster = hsms.cluster_directive(script);
-        played.restate(|line| match Directive::in_line(line) {
+        played.restate(|line| match Action::in_line(line) {
             // The script's first `#! cluster` line is replaced, because the options may have added an HSM type.
-            Some(Directive::Cluster(..)) => cluster.take().or_else(|| Some(line.to_owned())),
+            Some(Action::Cluster(..)) => cluster.take().or_else(|| Some(line.to_owned())),
             // `--setup` overrides the script's setup file, and gets its own directive below.
-            Some(Directive::SetupFile(_)) if self.setup.is_some() => None,
-            Some(Directive::SetupFile(path)) => {
+            Some(Action::SetupFile(_)) if self.setup.is_some() => None,
+            Some(Action::SetupFile(path)) => {
                 self.setup_directive(&self.script.directory().join(path)).or_else(|| Some(line.to_owned()))
             }
             Some(_) | None => Some(line.to_owned()),

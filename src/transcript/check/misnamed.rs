@@ -6,7 +6,7 @@ use std::path::Path;
 
 use files::{Text, limit};
 
-use crate::runner::Directive;
+use crate::runner::Action;
 use crate::tools::Tool;
 use crate::transcript::SavedText;
 use crate::transcript::line::{command, tool_of};
@@ -46,7 +46,7 @@ pub(super) fn has_cluster_line_and_prompt(path: &Path) -> bool {
     let beginning = read_lossily(path, HEAD_BYTES).unwrap_or_default();
     let mut head =
         beginning.lines().map(str::trim).take_while(|line| line.is_empty() || line.starts_with('#'));
-    if !head.any(|line| matches!(Directive::in_line(line), Some(Directive::Cluster(..)))) {
+    if !head.any(|line| matches!(Action::in_line(line), Some(Action::Cluster(..)))) {
         return false;
     }
 

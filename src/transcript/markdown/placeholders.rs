@@ -13,7 +13,7 @@ use protocol::Secret;
 use protocol::user::FIRST_PASSWORD;
 
 use crate::hsms::ClusterKind;
-use crate::runner::Directive;
+use crate::runner::Action;
 use crate::tools::Tool;
 use crate::tools::cli::Quoting;
 use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
@@ -157,9 +157,9 @@ impl Values {
         sources: &Sources<'_>,
         errors: &mut Vec<Finding>,
     ) {
-        let is_cli = match (line.parsed.kind, line.parsed.directive()) {
+        let is_cli = match (line.parsed.kind, line.parsed.directive().map(|it| it.action)) {
             (LineKind::Command(Tool::Cli) | LineKind::Continuation, _) => true,
-            (LineKind::Directive, Some(Directive::Setup(command))) => {
+            (LineKind::Directive, Some(Action::Setup(command))) => {
                 Tool::intended(&with_sample_values(command)) == Some(Tool::Cli)
             }
             _ => false,

@@ -12,7 +12,7 @@ use super::spellings::placeholder_for;
 use super::stray::{self, Place};
 use super::turns::Turns;
 use super::{LeftOut, Page, shell_line};
-use crate::runner::{Directive, directive};
+use crate::runner::{Action, Directive, Impact, directive};
 use crate::tools::Tool;
 use crate::tools::advice::misplaced::program_named;
 use crate::transcript::banner;
@@ -234,7 +234,7 @@ impl Reader {
             }
             None => {
                 self.note_directive(index, line);
-                if role != Role::Hidden && matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
+                if role != Role::Hidden && matches!(Action::in_line(line), Some(Action::Cluster(..))) {
                     self.page.has_cluster_in_block = true;
                 }
                 self.set(index, ParsedLine::new(LineKind::Directive, line), role);
@@ -248,9 +248,9 @@ impl Reader {
         match directive(line).map(Directive::parse) {
             Some(Ok(directive)) => {
                 self.turns.directive(&directive);
-                if directive.begins_session() {
+                if directive.impact == Impact::BeginsSession {
                     self.is_in_session = false;
-                } else if matches!(directive, Directive::File(_)) {
+                } else if matches!(directive.action, Action::File(_)) {
                     self.is_in_session = true;
                     self.is_in_file = true;
                     self.last_command = Some(index);
@@ -355,7 +355,7 @@ impl Reader {
             self.page.gaps.push((block.start + 1, Gap::BLOCK));
         }
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
-            if matches!(Directive::in_line(line), Some(Directive::Cluster(..))) {
+            if matches!(Action::in_line(line), Some(Action::Cluster(..))) {
                 self.page.quotes_test = true;
             }
             if let Some(error) = stray::find(line, block.place()) {

@@ -2,7 +2,7 @@
 //! above them. A new turn begins where another tool's prompt appears, or where a session ends or begins.
 
 use crate::hsms::Site;
-use crate::runner::Directive;
+use crate::runner::{Action, Directive, Impact};
 use crate::tools::Tool;
 use crate::transcript::parsed::Turn;
 
@@ -63,14 +63,14 @@ impl Turns {
 
     /// Records a directive for the runner, which may end all sessions and select a tool.
     pub(super) fn directive(&mut self, directive: &Directive<'_>) {
-        if directive.begins_session() {
+        if directive.impact == Impact::BeginsSession {
             self.restart.get_or_insert(self.end);
             self.open = None;
             self.is_in_banner = false;
         }
-        if let Directive::Tool(tool, site) = directive {
-            self.current = Some(*tool);
-            self.site = *site;
+        if let Action::Tool(tool, site) = directive.action {
+            self.current = Some(tool);
+            self.site = site;
         }
     }
 

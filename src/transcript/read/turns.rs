@@ -4,7 +4,7 @@
 //! before the tool starts, and the body has the rest.
 
 use crate::hsms::Site;
-use crate::runner::Directive;
+use crate::runner::{Action, Directive};
 use crate::tools::Tool;
 use crate::transcript::line::{LineKind, command, tool_of};
 use crate::transcript::parsed::Turn;
@@ -67,12 +67,9 @@ impl Section<'_> {
     /// body. The fault then comes after the tool has connected, as it does when the script is piped into the tool. A
     /// fault above a directive that begins the session, such as `#! tool`, stays in the lead.
     pub(crate) fn start_at_first_fault(&mut self) {
-        let directives = || self.lead().iter().map(|line| Directive::in_line(line));
-        let start = directives().rposition(|it| it.is_some_and(|directive| directive.begins_session()));
-        let first_fault = directives()
-            .enumerate()
-            .skip(start.unwrap_or_default())
-            .find(|(_, directive)| matches!(directive, Some(Directive::Fault(_))));
+        let start = self.lead().iter().rposition(|line| Directive::is_session_start(line));
+        let mut below = self.lead().iter().enumerate().skip(start.unwrap_or_default());
+        let first_fault = below.find(|(_, line)| matches!(Action::in_line(line), Some(Action::Fault(_))));
         if let Some((index, _)) = first_fault {
             self.lead_length = index;
         }
@@ -95,6 +92,6 @@ impl Section<'_> {
 
 /// Returns the tool and the cluster that a `#! tool` line names, or `None` for any other line.
 fn target(line: &str) -> Option<(Tool, Option<Site>)> {
-    let Directive::Tool(tool, site) = Directive::in_line(line)? else { return None };
+    let Action::Tool(tool, site) = Action::in_line(line)? else { return None };
     Some((tool, site))
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::runner::Directive;
+use crate::runner::Action;
 use crate::tools::{Tool, cmu, redact_for_any_tool};
 use crate::transcript::line::{
     LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
@@ -194,8 +194,8 @@ fn command_in(line: &str) -> Option<(Tool, &str)> {
         return Some((tool_of(prompt), typed));
     }
     let (_, directive_text, _) = split_directive(line)?;
-    let ((Some(Directive::Setup(typed)), _) | (_, Some(PageDirective::Run(typed)))) =
-        (Directive::in_line(directive_text), PageDirective::parse(directive_text))
+    let ((Some(Action::Setup(typed)), _) | (_, Some(PageDirective::Run(typed)))) =
+        (Action::in_line(directive_text), PageDirective::parse(directive_text))
     else {
         return None;
     };

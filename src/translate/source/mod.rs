@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::variable::MARKS;
-use crate::runner::Directive;
+use crate::runner::Action;
 use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
@@ -230,14 +230,14 @@ impl Source {
     fn read_directive(&mut self, number: usize, line: &str) -> bool {
         let has_begun =
             || self.sessions.iter().flat_map(|session| &session.commands).any(|item| !item.is_comment());
-        match Directive::in_line(line) {
+        match Action::in_line(line) {
             None => return false,
-            Some(Directive::Tool(tool @ (Tool::Cmu | Tool::Kmu), None)) => {
+            Some(Action::Tool(tool @ (Tool::Cmu | Tool::Kmu), None)) => {
                 // The next tool stays on the same cluster.
                 let config = self.sessions.last().and_then(|session| session.config.clone());
                 self.sessions.push(Session::new(tool, config.as_deref()));
             }
-            Some(Directive::Setup(_) | Directive::Clone(_) | Directive::Next(_)) if !has_begun() => {
+            Some(Action::Setup(_) | Action::Clone(_) | Action::Next(_)) if !has_begun() => {
                 self.setup.extend([line, "\n"]);
             }
             Some(_) => self.flag(number, "this directive has no translation"),

@@ -3,7 +3,7 @@
 use std::io::{Read, Sink};
 
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
-use crate::runner::{Directive, SessionArguments, SessionOptions, code};
+use crate::runner::{Action, Directive, Impact, SessionArguments, SessionOptions, code};
 use crate::tools::Tool;
 use crate::tools::cmu::{Mode, Outcome, SyntaxCheck};
 use crate::ui::{self, ConsoleInput, Event, Input, InputKind, MissingPassword, Reply, Script};
@@ -26,7 +26,7 @@ pub(super) fn check(mut script: Script<Box<dyn Read>, Sink>, mut options: Sessio
         check.caution = options.over(SessionOptions::default()).caution;
         let outcome = match check.script.read("", InputKind::BARE_COMMAND) {
             Reply::Directive(line) => match Directive::in_line(&line.text) {
-                Some(Directive::Tool(tool, _)) if tool != Tool::Cmu => {
+                Some(Directive { action: Action::Tool(tool, _), .. }) if tool != Tool::Cmu => {
                     note_other_tool(&check, tool);
                     Outcome::Quit
                 }
@@ -69,15 +69,17 @@ fn note_other_tool(check: &SyntaxCheck, tool: Tool) {
 
 /// Notes what a directive means for the commands below it.
 fn apply_directive(check: &mut SyntaxCheck, options: &mut SessionArguments, directive: &Directive<'_>) {
-    match directive {
+    match directive.action {
         // Changed options start a new session, which begins in global mode.
-        Directive::Options(stated) if stated.or(*options) != *options => {
+        Action::Options(stated) if stated.or(*options) != *options => {
             *options = stated.or(*options);
             check.mode = Mode::Global;
             check.script.carry_over().begin_session(options.unattended_options());
         }
         // Whether this directive really starts a new session, and so leaves server mode, depends on the cluster.
-        other if other.begins_session() && check.mode == Mode::Server => check.mode = Mode::Either,
+        _ if directive.impact == Impact::BeginsSession && check.mode == Mode::Server => {
+            check.mode = Mode::Either
+        }
         _ => {}
     }
 }

@@ -16,10 +16,9 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use hsmd::faults::{ConnectionFault, FaultKind};
 use protocol::Secret;
 
-use crate::runner::{Decision, Directive, Hazard, SessionOptions};
+use crate::runner::{Decision, Hazard, Impact, SessionOptions};
 use crate::tools::Step;
 use crate::tools::cmu::{self, Caution, OnRefusal};
 use crate::tools::outcome::Outcome;
@@ -260,10 +259,8 @@ impl<S: Stage> Player<S> {
             return self.evaluation.stopped_at.is_some();
         }
 
-        let may_do_harm = match self.parsed_lines.get(at).and_then(ParsedLine::directive) {
-            Some(Directive::Fault(fault)) => fault.what != FaultKind::Connection(ConnectionFault::Open),
-            other => matches!(other, Some(Directive::Setup(_))),
-        };
+        let impact = self.parsed_lines.get(at).and_then(ParsedLine::directive).map(|it| it.impact);
+        let may_do_harm = matches!(impact, Some(Impact::Breaks | Impact::Prepares | Impact::Deletes));
         may_do_harm && self.has_diverged()
     }
 

@@ -1,0 +1,159 @@
+//! The table of directives. To add one, give it a row here, and an [`Action`] for the [`Runner`](crate::runner::Runner)
+//! to carry out. Parsing, help, completion and the rules for running it all follow from the row.
+
+use super::Directive;
+use crate::hsms::dev::TypeArguments;
+use crate::hsms::{Site, next};
+use crate::runner::SessionArguments;
+use crate::tools::{Intent, Tool};
+use hsm::Choice;
+use hsmd::faults::{ConnectionFault, FaultKind, FaultSpec};
+
+/// What a directive asks for.
+pub(crate) enum Action<'a> {
+    Fault(FaultSpec),
+    Setup(&'a str),
+    SetupFile(&'a str),
+    Options(SessionArguments),
+    Cluster(u32, TypeArguments),
+    Clone(u32),
+    Next(Vec<Choice>),
+    File(&'a str),
+    /// The words after `sign`.
+    Sign(&'a str),
+    Tool(Tool, Option<Site>),
+    Help,
+}
+
+/// Where a directive is allowed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Needs {
+    Nothing,
+    /// A cluster that accepts all directives, as a test cluster does.
+    TestCluster,
+    /// Such a cluster, or the copies of a rehearsal.
+    Faults,
+}
+
+/// What a directive means for the lines around it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Impact {
+    None,
+    /// It can take effect only when a session starts, so it ends the current one.
+    BeginsSession,
+    /// It makes an HSM fail.
+    Breaks,
+    /// Its effect depends on the keys and users that exist.
+    Prepares,
+    /// It deletes a key or a user.
+    Deletes,
+}
+
+/// A row of the table.
+pub(in crate::runner) struct Form {
+    /// The syntax as help shows it, which begins with the keyword. A remark for error messages may follow a semicolon.
+    pub(in crate::runner) syntax: &'static str,
+    /// Parses the text after the keyword.
+    pub(super) read: fn(&str) -> Option<Directive<'_>>,
+}
+
+pub(in crate::runner) static FORMS: [Form; 12] = [
+    Form {
+        syntax: "server N FAULT; `#! help` lists the faults",
+        read: |text| fault(&format!("server {text}")),
+    },
+    Form { syntax: "clock +N minutes, hours or days", read: |text| fault(&format!("clock {text}")) },
+    Form {
+        syntax: "setup COMMAND",
+        read: |command| {
+            let deletes = Tool::intended(command).and_then(|it| it.intent(command)) == Some(Intent::Delete);
+            let impact = if deletes { Impact::Deletes } else { Impact::Prepares };
+            row(Action::Setup(non_empty(command)?), Needs::TestCluster, impact)
+        },
+    },
+    // Like `cluster`, this describes a development cluster, and does nothing on any other.
+    Form {
+        syntax: "setup-file PATH",
+        read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::None),
+    },
+    Form {
+        syntax: "options OPTION…, such as --timeout 2 --allow-unreachable",
+        read: |text| {
+            let arguments = SessionArguments::parse(&words(non_empty(text)?))?;
+            row(Action::Options(arguments), Needs::Nothing, Impact::BeginsSession)
+        },
+    },
+    Form {
+        syntax: "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]",
+        read: |text| {
+            let words = words(text);
+            let (nodes, kind) = words.split_first()?;
+            row(
+                Action::Cluster(nodes.parse().ok()?, TypeArguments::parse(kind)?),
+                Needs::Nothing,
+                Impact::None,
+            )
+        },
+    },
+    Form {
+        syntax: "clone N",
+        read: |nodes| row(Action::Clone(nodes.parse().ok()?), Needs::TestCluster, Impact::BeginsSession),
+    },
+    Form {
+        syntax: "next key HANDLE… | next user ID…; each is decimal or 0x…, and at most 4294967295",
+        read: |text| row(Action::Next(next::parse(&words(text))?), Needs::TestCluster, Impact::Prepares),
+    },
+    Form {
+        syntax: "file PATH",
+        read: |path| row(Action::File(non_empty(path)?), Needs::Nothing, Impact::None),
+    },
+    Form {
+        syntax: "sign --officer NAME | --key FILE [OPTIONS] FILE",
+        read: |text| row(Action::Sign(non_empty(text)?), Needs::TestCluster, Impact::None),
+    },
+    Form {
+        syntax: "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]",
+        read: |text| {
+            let (name, site) = match words(text)[..] {
+                [name] => (name, None),
+                [name, "on", "original"] => (name, Some(Site::Original)),
+                [name, "on", "clone"] => (name, Some(Site::Clone)),
+                _ => return None,
+            };
+            row(Action::Tool(Tool::named(name)?, site), Needs::Nothing, Impact::BeginsSession)
+        },
+    },
+    Form {
+        syntax: "help",
+        read: |text| row(Action::Help, Needs::TestCluster, Impact::None).filter(|_| text.is_empty()),
+    },
+];
+
+impl Form {
+    pub(in crate::runner) fn keyword(&self) -> &'static str {
+        self.syntax.split(' ').next().unwrap_or_default()
+    }
+}
+
+fn row(action: Action<'_>, needs: Needs, impact: Impact) -> Option<Directive<'_>> {
+    Some(Directive { action, needs, impact })
+}
+
+fn fault(text: &str) -> Option<Directive<'static>> {
+    let fault: FaultSpec = text.parse().ok()?;
+    let impact = match &fault.what {
+        what if what.removes_data() => Impact::Deletes,
+        // This is `is back`.
+        FaultKind::Connection(ConnectionFault::Open) => Impact::None,
+        _ => Impact::Breaks,
+    };
+    row(Action::Fault(fault), Needs::Faults, impact)
+}
+
+fn words(text: &str) -> Vec<&str> {
+    text.split_whitespace().collect()
+}
+
+fn non_empty(text: &str) -> Option<&str> {
+    (!text.is_empty()).then_some(text)
+}
