@@ -30,10 +30,12 @@ pub(crate) enum Driver {
     Script,
     /// A script whose output is JSON. Only the program's own tool can print JSON, so the script cannot switch tools.
     JsonScript,
+    /// A script that `record` observes. Each directive that can begin a session does, because it will in the replay.
+    Recording,
 }
 
-/// Runs a program's sessions, and the directives in their input, as `record` and `check` do for a transcript. Despite
-/// the name, the input need not be a pipe.
+/// Runs the sessions of a program or a recording, and the directives in their input. Despite the name, the input need
+/// not be a pipe.
 pub(crate) struct Piped {
     runner: Rc<Runner>,
     /// The tool of this program.
@@ -114,11 +116,11 @@ impl Piped {
 
     /// Calls `session` for the program's own tool, and then for each tool that a directive asks for. Returns the worst
     /// exit code.
-    pub(crate) fn run_sessions<E: From<DirectiveError>>(
+    pub(crate) fn run_sessions(
         &self,
         console: &mut dyn Console,
-        mut session: impl FnMut(&mut dyn Console, &Runner, Target, SessionOptions) -> Result<Ending, E>,
-    ) -> Result<u8, E> {
+        mut session: impl FnMut(&mut dyn Console, &Runner, Target, SessionOptions) -> Result<Ending, RunnerError>,
+    ) -> Result<u8, RunnerError> {
         let Self { runner, target, stop, is_used, was_cut_short, .. } = self;
         let mut worst = 0;
 
@@ -126,8 +128,8 @@ impl Piped {
             let options = runner.options(SessionOptions::default());
             let stops_at_failure = runner.guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop;
             is_used.set(false);
-            let ending =
-                runner.clusters.protection.apply(|| session(console, runner, target.get(), options))?;
+            let ending = session(console, runner, target.get(), options)?;
+            runner.end_session();
             let (Ending::Lines(exit_code) | Ending::Last(exit_code)) = ending;
             worst = code::worse(worst, exit_code);
 
@@ -139,7 +141,6 @@ impl Piped {
             if next.is_none() && may_continue && matches!(ending, Ending::Lines(_)) {
                 next = self.after_quit(console);
             }
-            runner.end_session();
 
             match next {
                 Some(Stop::Failed(error)) => return Err(error.into()),
@@ -196,7 +197,7 @@ impl Piped {
         finished
     }
 
-    fn session_rules(&self, tool: Tool) -> SessionRules {
+    pub(crate) fn session_rules(&self, tool: Tool) -> SessionRules {
         // The hints of `cloudhsm_mgmt_util` show commands with `-hpswd`, which prompts for the password. A person may
         // copy such a command to `-c` or `-f`, so that program asks at the terminal if the script has no password line.
         let missing =
@@ -241,8 +242,7 @@ impl Piped {
         }
     }
 
-    /// After `quit`, looks further down the script for a directive that begins another session, which `record` would
-    /// run too.
+    /// After `quit`, looks further down the script for a directive that begins another session.
     ///
     /// That session runs only on a cluster that accepts all directives, and elsewhere gets a warning. The search does not
     /// wait for input, so a pipe must send `quit` and the directive together.
@@ -271,12 +271,11 @@ impl Piped {
             return self.directives_code.set(if self.driver == Driver::Person { 0 } else { code::FAILED });
         }
 
-        // A directive may change the HSMs. This count tells the session not to rely on what it has read from them.
-        runner.environment.directives.fetch_add(1, Ordering::Relaxed);
-        let stop = match self.run_directive(text) {
-            Ok(next) => next,
+        match self.run_directive(text) {
+            Ok(()) => {}
             Err(error) if self.ends_script(&error) => {
-                Some(Stop::Failed(DirectiveError { line: shown(), cause: Box::new(error) }))
+                self.stop
+                    .replace(Some(Stop::Failed(DirectiveError { line: shown(), cause: Box::new(error) })));
             }
             Err(error) => {
                 ui::report(&format!("{}: warning: ignored {}: {error}", own_tool.name(), shown()));
@@ -289,18 +288,19 @@ impl Piped {
                 if runner.clusters.kind.accepts_directives {
                     source.notify(Event::Failed);
                 }
-                None
             }
-        };
-        self.stop.replace(stop);
+        }
     }
 
-    /// Runs a directive, given the text after `#!`. Returns a [`Stop`] if the current session must end.
-    fn run_directive(&self, text: &str) -> Result<Option<Stop>, RunnerError> {
+    /// Runs a directive, given the text after `#!`. If the directive asks for another session, the current one halts.
+    pub(crate) fn run_directive(&self, text: &str) -> Result<(), RunnerError> {
+        // A directive may change the HSMs. This count tells the session not to rely on what it has read from them.
+        self.runner.environment.directives.fetch_add(1, Ordering::Relaxed);
         let current = self.target.get();
         // The program starts its first session before it reads any directive. Until that session is used, it can serve
         // as the new one that a directive asks for. Outside a test cluster, a used session can serve too.
-        let counts_as_new = !self.is_used.get() || !self.runner.clusters.kind.accepts_directives;
+        let counts_as_new = self.driver != Driver::Recording
+            && (!self.is_used.get() || !self.runner.clusters.kind.accepts_directives);
 
         let directive = Directive::parse(text)?;
         let options_before = self.runner.arguments();
@@ -311,7 +311,9 @@ impl Piped {
         let next = match directive.action {
             _ if directive.impact != Impact::BeginsSession => None,
             Action::Tool(tool, None) if counts_as_new && (tool, None) == current => None,
-            Action::Tool(tool, _) if tool != self.own_tool && self.driver != Driver::Script => {
+            Action::Tool(tool, _)
+                if tool != self.own_tool && matches!(self.driver, Driver::Person | Driver::JsonScript) =>
+            {
                 return Err(RunnerError::OtherTool);
             }
             Action::Tool(_, Some(Site::Clone)) if self.runner.clusters.clone_size().is_none() => {
@@ -324,7 +326,13 @@ impl Piped {
             }
             _ => Some((current.0, None)),
         };
-        Ok(next.map(Stop::Next))
+        self.stop.replace(next.map(Stop::Next));
+        Ok(())
+    }
+
+    /// Returns whether a directive has ended the current session.
+    pub(crate) fn has_halted(&self) -> bool {
+        self.stop.borrow().is_some()
     }
 
     /// Returns whether a failed directive ends the input. It never does for a person.
@@ -350,6 +358,6 @@ impl Director for Weak<Piped> {
     }
 
     fn has_halted(&self) -> bool {
-        self.upgrade().is_some_and(|piped| piped.stop.borrow().is_some())
+        self.upgrade().is_some_and(|piped| piped.has_halted())
     }
 }

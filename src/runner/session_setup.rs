@@ -46,14 +46,16 @@ impl SessionSetup<'_> {
         options: SessionOptions,
         work: impl FnOnce(ToolSession<'_>) -> Result<Ending, RunnerError>,
     ) -> Result<Ending, RunnerError> {
-        let mut session = runner.open(target, console, options)?;
-        self.prepare(&mut session, runner)?;
-        self.carry_over.begin_session(runner.arguments().unattended_options());
+        runner.clusters.protection.apply(|| {
+            let mut session = runner.open(target, console, options)?;
+            self.prepare(&mut session, runner)?;
+            self.carry_over.begin_session(runner.arguments().unattended_options());
 
-        if !runner.start_up(&mut session, options, PinUse::Ignored) {
-            return Ok(Ending::Last(report_failed_start(&session, self.own_tool, self.config)));
-        }
-        work(session)
+            if !runner.start_up(&mut session, options, PinUse::Ignored) {
+                return Ok(Ending::Last(report_failed_start(&session, self.own_tool, self.config)));
+            }
+            work(session)
+        })
     }
 
     /// Gives a session what only a program has: the command log, completion, quiet or JSON output, and whether

@@ -187,7 +187,7 @@ impl Hsms {
         &self,
         file: &TextFile,
         worker: &Worker,
-        play: impl Fn(&Runner) -> Result<Playback, Finding>,
+        play: impl Fn(&Rc<Runner>) -> Result<Playback, Finding>,
     ) -> Result<Playback, Finding> {
         let run = |earlier: Option<Printed>| {
             self.run(file, worker, |runner| {

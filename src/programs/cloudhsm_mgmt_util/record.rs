@@ -6,6 +6,7 @@
 use std::fs;
 use std::io::{self, IsTerminal};
 use std::path::{Component, Path, PathBuf};
+use std::rc::Rc;
 
 use clap::Args;
 use files::{Protection, StdoutRule};
@@ -207,7 +208,7 @@ impl Recording<'_> {
         let script = &self.script.saved.text;
         transcript::refuse_directives(script, hsms.kind())?;
 
-        let record = |runner: &Runner| {
+        let record = |runner: &Rc<Runner>| {
             for directive in self.directives {
                 runner.run_directive(directive).map_err(|error| FindingKind::Directive {
                     directive: directive.clone(),

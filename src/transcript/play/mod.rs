@@ -2,9 +2,10 @@
 //! [`Journal`](super::journal::Journal).
 //!
 //! `sessions` has the loop that starts the tools. They read their input from the `player`, which takes it from the
-//! file. When a script is recorded, the `recorder` takes the player's place. `library` has the entry points.
+//! file. `library` is the entry point for tests. A script is played by `recording`, whose input is the `recorder`.
 
 pub(super) mod library;
 pub(super) mod player;
 mod recorder;
+pub(super) mod recording;
 pub(super) mod sessions;

@@ -12,7 +12,7 @@ use crate::transcript::parsed::Turn;
 /// The lines of one session.
 pub(crate) struct Section<'a> {
     /// The number of the file's lines before this section.
-    pub(crate) offset: usize,
+    offset: usize,
     lines: &'a [&'a str],
     /// The number of lines in the lead.
     lead_length: usize,
@@ -53,7 +53,7 @@ pub(crate) fn sections<'a>(lines: &'a [&'a str]) -> Vec<Section<'a>> {
 pub(crate) fn turns(transcript: &str) -> Vec<Turn> {
     let lines: Vec<&str> = transcript.lines().collect();
     let turn = |section: &Section<'_>| Turn {
-        end: section.offset.saturating_add(section.lines.len()),
+        end: section.end(),
         target: section.target,
         ends_sessions: true,
         restarts_tool: false,
@@ -76,12 +76,17 @@ impl Section<'_> {
     }
 
     /// Returns the comments, directives and blank lines before the tool starts.
-    pub(crate) fn lead(&self) -> &[&str] {
+    fn lead(&self) -> &[&str] {
         self.lines.get(..self.lead_length).unwrap_or_default()
     }
 
     pub(crate) fn body(&self) -> String {
         self.lines.iter().skip(self.lead_length).map(|line| format!("{line}\n")).collect()
+    }
+
+    /// Returns the number of the section's last line.
+    pub(crate) fn end(&self) -> usize {
+        self.offset.saturating_add(self.lines.len())
     }
 
     /// Returns the number of the file's lines before the body.

@@ -38,6 +38,9 @@ impl<R: Read, W: Write> Script<R, W> {
         if let Some(read) = self.pushed_back.take() {
             return read;
         }
+        if self.line_number >= self.last_line {
+            return RawLine::End;
+        }
         self.line_number = self.line_number.saturating_add(1);
         self.read_raw(waiting)
     }

@@ -75,6 +75,8 @@ pub struct Script<R, W> {
     origin: Option<Origin>,
     /// The number of lines read so far.
     line_number: usize,
+    /// The number of the line after which the input seems to end for now.
+    last_line: usize,
     /// The line number of the last command.
     command_line_number: usize,
     signals: SignalWatch,
@@ -136,6 +138,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             is_quitting: false,
             origin: None,
             line_number: 0,
+            last_line: usize::MAX,
             command_line_number: 0,
             signals: SignalWatch::default(),
             pushed_back: None,
@@ -168,6 +171,7 @@ impl<R: io::Read, W: Write> Script<R, W> {
             is_quitting: self.is_quitting,
             origin: self.origin,
             line_number: self.line_number,
+            last_line: self.last_line,
             command_line_number: self.command_line_number,
             signals: self.signals,
             pushed_back: self.pushed_back,
@@ -202,7 +206,12 @@ impl<R: io::Read, W: Write> Script<R, W> {
         self.pushed_back.is_some()
     }
 
-    /// Returns the number of the last line that was read. The end of the input counts as a line.
+    /// Makes the input seem to end after the line with this number, until the next call.
+    pub(crate) fn read_until(&mut self, last_line: usize) {
+        self.last_line = last_line;
+    }
+
+    /// Returns the number of the last line that was read. The real end of the input counts as a line.
     pub(crate) fn line_number(&self) -> usize {
         self.line_number
     }

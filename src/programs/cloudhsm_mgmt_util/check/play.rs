@@ -1,5 +1,7 @@
 //! Plays one file of `check`, once or several times, unless a rule refuses the file before it runs.
 
+use std::rc::Rc;
+
 use files::{AccessLog, UnusualSpace};
 
 use super::CheckArguments;
@@ -95,12 +97,8 @@ impl CheckArguments {
         played_as: PlayedAs,
         worker: &Worker,
     ) -> Result<Playback, Finding> {
-        let play = |runner: &Runner| prepared.replay(runner, played_as, None);
-        if self.update {
-            hsms.run_to_save(file, worker, play)
-        } else {
-            hsms.run(file, worker, |runner| play(runner))
-        }
+        let play = |runner: &Rc<Runner>| prepared.replay(runner, played_as, None);
+        if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
 
     /// Fails if the file has a warning that is known before it runs.
