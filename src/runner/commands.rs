@@ -84,9 +84,7 @@ pub(crate) fn run_commands(
 fn read_and_run(session: &mut dyn Session, guard: &Guard) -> Option<CommandResult> {
     let input = session.read_line();
     let status = session.console().status();
-    if status.is_attended {
-        guard.excuse_all();
-    }
+    guard.note_input(&status);
 
     let (result, line) = match input {
         Input::Given(line) if line.trim_start().starts_with('#') => return Some(CommandResult::default()),

@@ -49,9 +49,7 @@ impl<'c, D: Director> Directed<'c, D> {
     }
 
     fn run(&mut self, directive: &DirectiveLine) {
-        if self.source.status().is_attended {
-            self.guard.excuse_all();
-        }
+        self.guard.note_input(&self.source.status());
         if let Some(progress) = self.source.progress() {
             progress.note_directive(directive.place.shown());
         }

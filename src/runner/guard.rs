@@ -6,7 +6,7 @@ use super::stop::{Decision, Hazard, OnError, Policy, decide};
 use super::{Directive, Impact};
 use crate::tools::outcome::{CommandResult, ErrorKind};
 use crate::tools::{Bearing, Restrictions, Step};
-use crate::ui::Place;
+use crate::ui::{InputStatus, Place};
 
 /// The hazards of all sessions and files of one run. All clones of this value share them.
 #[derive(Clone, Default)]
@@ -104,7 +104,7 @@ impl Guard {
         }
     }
 
-    pub(crate) fn note(&self, hazard: Hazard, place: Place) {
+    fn note(&self, hazard: Hazard, place: Place) {
         self.state().add(hazard, |file| Incident::at(hazard, place, file, hazard.describe()));
     }
 
@@ -119,9 +119,13 @@ impl Guard {
         self.state().incidents.retain(|it| it.line != Some(line) || !is_failure(it.hazard));
     }
 
-    /// Forgets all hazards, because whoever has entered the next line has seen them.
-    pub(super) fn excuse_all(&self) {
-        self.state().incidents.clear();
+    /// Notes how the next line was read. Whoever has entered an attended line has seen all hazards above it.
+    pub(super) fn note_input(&self, status: &InputStatus) {
+        if status.is_attended {
+            self.state().incidents.clear();
+        } else if let Some(place) = &status.left_out {
+            self.note(Hazard::LeftOut, place.clone());
+        }
     }
 
     /// Returns what the next line may not do.

@@ -254,15 +254,8 @@ impl Piped {
     }
 
     /// Runs a line if it is a directive that may run, and notes whether the session ends.
-    fn direct(
-        &self,
-        DirectiveLine { text: line, place, left_out, .. }: &DirectiveLine,
-        source: &mut dyn Console,
-    ) {
+    fn direct(&self, DirectiveLine { text: line, place, .. }: &DirectiveLine, source: &mut dyn Console) {
         let Self { runner, own_tool, .. } = self;
-        if let Some(left_out) = left_out {
-            runner.guard.note(Hazard::LeftOut, left_out.clone());
-        }
         let Some(text) = directive(line) else { return };
         let shown = || Directive::redacted(line);
         if let Some(reason) = Directive::in_line(line).and_then(|it| runner.guard.restriction_on(&it)) {

@@ -116,8 +116,6 @@ pub struct DirectiveLine {
     pub(crate) text: String,
     pub(crate) place: Place,
     pub(crate) below: Below,
-    /// The first command that was skipped on the way from `quit` to this directive.
-    pub(crate) left_out: Option<Place>,
 }
 
 /// What follows a directive.
@@ -205,6 +203,8 @@ pub struct InputStatus {
     /// A lossy copy of the line, if it was ignored because it is too long or not valid text. The copy may contain a
     /// password, and must be neither run nor shown.
     pub(crate) rejected: Option<Secret>,
+    /// The first command that a `quit` has left out, so that no later deletion may rely on it.
+    pub(crate) left_out: Option<Place>,
 }
 
 /// Whether standard input has commands. If so, nothing else may read it.

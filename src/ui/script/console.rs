@@ -79,6 +79,7 @@ impl<R: Read, W: Write> ConsoleInput for Script<R, W> {
             is_attended: self.echoed_by == EchoedBy::Terminal && self.type_ahead.is_attended(),
             is_masked: self.passwords.is_masked,
             rejected: self.passwords.rejected_line.clone(),
+            left_out: self.directives.left_out.clone(),
         }
     }
 

@@ -12,7 +12,7 @@ use std::io::{Read, Write};
 use super::input::Waiting;
 use super::{EchoedBy, MAX_SKIPPED, Origin, Script, UnlessDirective};
 use crate::ui::line::{RawLine, is_directive, starts_with_hash};
-use crate::ui::{Below, DirectiveLine, DirectiveSupport, make_safe_for_expect, report};
+use crate::ui::{Below, DirectiveLine, DirectiveSupport, Place, make_safe_for_expect, report};
 
 const SESSION_NOT_RUN: &str = "the session that begins here does not run, because on a lasting cluster a script \
     ends at quit or exit; to run the session, move it above that line";
@@ -26,8 +26,8 @@ pub(super) struct Directives {
     pub(super) queued: VecDeque<(usize, String)>,
     /// The directives that were found below `quit`, and begin another session once the current one has ended.
     found: VecDeque<(usize, String)>,
-    /// The number of the first command between `quit` and those directives.
-    left_out: Option<usize>,
+    /// The first step that a `quit` has left out, in any source.
+    pub(super) left_out: Option<Place>,
 }
 
 impl<R: Read, W: Write> Script<R, W> {
@@ -43,7 +43,7 @@ impl<R: Read, W: Write> Script<R, W> {
             RawLine::End => Below::End,
         };
         self.pushed_back = Some(read);
-        Err(DirectiveLine { text, place: self.place_of(number), below, left_out: None })
+        Err(DirectiveLine { text, place: self.place_of(number), below })
     }
 
     /// Returns whether a line that a prompt has taken was written for that prompt. Some prompts also take a command, or
@@ -60,42 +60,37 @@ impl<R: Read, W: Write> Script<R, W> {
         !(line.trim().is_empty() || starts_with_hash(line) || (self.is_answer)(line) || is_ending)
     }
 
-    /// Searches the lines below `quit` for a directive that begins another session, and returns whether that session is to
-    /// run.
-    pub(super) fn find_next_session(&mut self) -> bool {
-        let is_start = self.directives.support.as_ref().map(|support| support.is_session_start);
-        is_start.is_some_and(|is_start| self.find_directive(is_start))
-    }
-
     /// Returns the next of the directives that begin another session below `quit`.
     pub(super) fn next_session_directive(&mut self) -> Option<DirectiveLine> {
         if self.directives.found.is_empty() && self.echoed_by == EchoedBy::Console {
             self.find_next_session();
         }
         let (number, text) = self.directives.found.pop_front()?;
-        let left_out = self.directives.left_out.take().map(|line| self.place_of(line));
-        Some(DirectiveLine { text, place: self.place_of(number), below: Below::Other, left_out })
+        Some(DirectiveLine { text, place: self.place_of(number), below: Below::Other })
     }
 
-    /// Skips the lines that have already arrived, up to a directive that `is_wanted` accepts. Returns whether there is
-    /// one that is to run. That directive and those right above it are then in `found`. If the cluster runs no session
-    /// below `quit`, this only warns of the directive.
-    fn find_directive(&mut self, is_wanted: fn(&str) -> bool) -> bool {
-        if self.directives.support.as_ref().is_some_and(|support| !support.accepts_all) {
-            self.warn_of_session_below(is_wanted);
+    /// Skips the lines below `quit` that have already arrived, up to a directive that begins another session. Returns
+    /// whether that session is to run. Its directive and those right above it are then in `found`.
+    pub(super) fn find_next_session(&mut self) -> bool {
+        let Some(DirectiveSupport { accepts_all, is_session_start, .. }) = self.directives.support else {
             return false;
-        }
+        };
+        // The rest of standard input may be meant for the next program, and is left alone if no session can follow.
+        let is_on_stdin = self.origin == Some(Origin::StandardInput)
+            || self.name().is_some_and(|it| files::is_standard_input(&it));
+        let waiting = if is_on_stdin && !accepts_all { Waiting::OnlyBuffered } else { Waiting::Never };
 
-        let mut first_skipped = None;
-        let mut first_directive = None;
         for _ in 0..MAX_SKIPPED {
-            match self.next(Waiting::Never) {
+            match self.next(waiting) {
                 RawLine::Line(line) if is_directive(&line) => {
-                    let is_found = is_wanted(&line);
-                    first_directive.get_or_insert(self.line_number);
+                    let is_start = is_session_start(&line);
+                    if is_start && !accepts_all {
+                        self.warn_of_session();
+                        self.leave_out();
+                        return false;
+                    }
                     self.directives.found.push_back((self.line_number, line));
-                    if is_found {
-                        self.directives.left_out = first_skipped;
+                    if is_start {
                         return true;
                     }
                 }
@@ -103,11 +98,7 @@ impl<R: Read, W: Write> Script<R, W> {
                 // A comment may be in any encoding.
                 RawLine::Rejected(line, _) if starts_with_hash(&line) && !is_directive(&line) => {}
                 RawLine::Line(line) if !self.may_be_step(&line) && self.directives.found.is_empty() => {}
-                // The directives so far belong to this skipped line, and are skipped with it.
-                RawLine::Line(_) | RawLine::Rejected(..) => {
-                    first_skipped.get_or_insert(first_directive.unwrap_or(self.line_number));
-                    self.directives.found.clear();
-                }
+                RawLine::Line(_) | RawLine::Rejected(..) => self.leave_out(),
                 RawLine::End => break,
             }
         }
@@ -115,22 +106,17 @@ impl<R: Read, W: Write> Script<R, W> {
         false
     }
 
-    /// Warns of the first line below `quit` that `is_start` accepts.
-    fn warn_of_session_below(&mut self, is_start: fn(&str) -> bool) {
-        let Some(name) = self.name().map(String::from) else { return };
-        // The rest of standard input may be meant for the next program, so a mere warning must not consume it.
-        let is_on_stdin = self.origin == Some(Origin::StandardInput) || files::is_standard_input(&name);
-        let waiting = if is_on_stdin { Waiting::OnlyBuffered } else { Waiting::Never };
-
-        for _ in 0..MAX_SKIPPED {
-            match self.next(waiting) {
-                RawLine::Line(line) if is_start(&line) => {
-                    let warning = format!("{name}:{}: warning: {SESSION_NOT_RUN}", self.line_number);
-                    return report(&make_safe_for_expect(&warning));
-                }
-                RawLine::Line(_) | RawLine::Rejected(..) => {}
-                RawLine::End => return,
-            }
+    /// Notes that the last line does not run. The directives right above it belong to it, and are left out with it.
+    fn leave_out(&mut self) {
+        let first = self.directives.found.drain(..).next().map_or(self.line_number, |(number, _)| number);
+        if self.directives.left_out.is_none() {
+            self.directives.left_out = Some(self.place_of(first));
         }
+    }
+
+    fn warn_of_session(&self) {
+        let place =
+            self.place_of(self.line_number).shown().unwrap_or_else(|| format!("line {}", self.line_number));
+        report(&make_safe_for_expect(&format!("{place}: warning: {SESSION_NOT_RUN}")));
     }
 }

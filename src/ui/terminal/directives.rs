@@ -9,12 +9,9 @@ const PREFIX: &str = "#!";
 /// Returns a typed line as a directive if it is one, and else as it is.
 pub(super) fn reply_for(input: Input<String>) -> Reply {
     match input {
-        Input::Given(text) if text.trim_start().starts_with(PREFIX) => Reply::Directive(DirectiveLine {
-            text,
-            place: Place::default(),
-            below: Below::Unknown,
-            left_out: None,
-        }),
+        Input::Given(text) if text.trim_start().starts_with(PREFIX) => {
+            Reply::Directive(DirectiveLine { text, place: Place::default(), below: Below::Unknown })
+        }
         other => Reply::Input(other),
     }
 }
