@@ -34,6 +34,10 @@ impl CliError {
         if missed.0.is_empty() { self } else { Self::unknown(what, missed) }
     }
 
+    pub(super) fn no_key() -> Self {
+        Self::new("No key matches the filter")
+    }
+
     /// Returns the error of a search for `what` that has found nothing, but that some HSMs have `missed`.
     pub(super) fn unknown(what: &str, missed: &Missed) -> Self {
         Self(format!(

@@ -14,6 +14,11 @@ pub trait Action {
     /// Fails if the command did not complete. [`Session::run`] prints the reason.
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop>;
 
+    /// Returns whether the command would have nothing to do if no server had its key, as with an unshare.
+    fn is_needless_without_key(&self) -> bool {
+        false
+    }
+
     /// Checks the command for `--syntax-check`, without running it. This makes the checks of [`run`](Self::run) that
     /// need neither an HSM nor a file, and consumes the lines of the script that answer the command's prompts.
     ///

@@ -15,7 +15,7 @@ use super::{COMMANDS, Command, Outcome, Session, Stop};
 use crate::tools::Bearing;
 use crate::tools::grammar::{PROMPTED, ParsedArgs, UsageError};
 use crate::tools::outcome::ErrorKind;
-use crate::tools::sdk3::Typed;
+use crate::tools::sdk3::{NameError, Typed};
 use protocol::Secret;
 
 impl Session<'_> {
@@ -39,7 +39,12 @@ impl Session<'_> {
         match self.with_handles(command, arguments) {
             Ok(None) => {}
             Ok(Some(resolved)) => return self.run(command, &resolved),
-            Err(reason) => return self.report_stop(command.name, &Stop::failed(reason)),
+            Err(unresolved) => {
+                if matches!(unresolved, NameError::NoKey(_)) && action.is_needless_without_key() {
+                    self.result.bearing = Bearing::Nothing;
+                }
+                return self.report_stop(command.name, &Stop::failed(unresolved));
+            }
         }
 
         self.running = Some(RunningCommand {
@@ -59,7 +64,7 @@ impl Session<'_> {
     }
 
     /// Returns the arguments with a handle in place of each label, or `None` if they have no label.
-    fn with_handles(&mut self, command: &Command, arguments: &str) -> Result<Option<String>, String> {
+    fn with_handles(&mut self, command: &Command, arguments: &str) -> Result<Option<String>, NameError> {
         let parsed =
             ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
         let typed = Typed { arguments, parsed };

@@ -8,7 +8,7 @@ use super::failure_summary::summarize_failure;
 use super::{Action, COMMANDS, Command, Session};
 use crate::tools::grammar::{ParsedArgs, UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
-use crate::tools::sdk3::Typed;
+use crate::tools::sdk3::{NameError, Typed};
 use crate::tools::{Bearing, Permit, Restrictions};
 use crate::ui::{redact_complete_line, redact_every_word};
 
@@ -119,7 +119,7 @@ fn with_numbers(
     session: &mut Session<'_>,
     command: &Command,
     arguments: &str,
-) -> Result<Option<Resolved>, String> {
+) -> Result<Option<Resolved>, NameError> {
     let parsed =
         ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
     let nodes = session.node_numbers();

@@ -15,6 +15,6 @@ pub(crate) use approvals::{ApprovalStatus, IssuedToken};
 pub(crate) use attribute::{printed, random_attributes, wrap_digits};
 pub(crate) use certificate::certificate_kind;
 pub(crate) use hsm_info::hsm_info;
-pub(crate) use names::{Typed, class_in_pair};
+pub(crate) use names::{NameError, Typed, class_in_pair};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use session_core::{SessionCore, secret_word};

@@ -29,16 +29,31 @@ pub(crate) struct Typed<'a> {
     pub(crate) parsed: ParsedArgs<'a>,
 }
 
+/// The reason why a word names no single key or user.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NameError {
+    /// Every server has responded that the user has no key with the label.
+    #[error("{0}")]
+    NoKey(String),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl From<String> for NameError {
+    fn from(reason: String) -> Self {
+        Self::Other(reason)
+    }
+}
+
 impl Typed<'_> {
     /// Returns the arguments with handles in place of labels, or `None` if nothing is to be replaced. If `users` is
-    /// set, lists of users are resolved too. The error is the reason why a word names no single key or user on
-    /// `servers`.
+    /// set, lists of users are resolved too.
     pub(crate) fn resolve(
         &self,
         session: &mut SessionCore<'_>,
         servers: &[usize],
         users: bool,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>, NameError> {
         let mut replacements = Vec::new();
         for (argument, word) in
             self.parsed.values().filter(|(argument, word)| needs_lookup(argument, word, users))
@@ -51,7 +66,7 @@ impl Typed<'_> {
                 Kind::Handle => {
                     handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string())
                 }
-                _ => ids_of(cluster, servers, word).await,
+                _ => Ok(ids_of(cluster, servers, word).await?),
             });
             replacements.push((word, replacement?));
         }
@@ -94,7 +109,7 @@ fn needs_lookup(argument: &Argument, word: &str, users: bool) -> bool {
 }
 
 /// Returns a list such as `6-9,payments` with handles only. A label stands for all of its keys there.
-async fn handles_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, String> {
+async fn handles_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, NameError> {
     let mut items = Vec::new();
     for item in list.split(',') {
         if is_label(item) {
@@ -111,7 +126,7 @@ async fn handle_of(
     servers: &[usize],
     label: &str,
     half: Option<KeyClass>,
-) -> Result<KeyHandle, String> {
+) -> Result<KeyHandle, NameError> {
     let keys = labelled(cluster, servers, label).await?;
     let of_class = |class| keys.iter().find(|key| key.class == class);
     let halves = of_class(KeyClass::Public).zip(of_class(KeyClass::Private));
@@ -123,18 +138,24 @@ async fn handle_of(
             shown(label),
             public.handle,
             private.handle
-        )),
+        )
+        .into()),
         (several, None, _) => Err(format!(
             "{:?} is the label of {} keys: {}; give the handle",
             shown(label),
             several.len(),
             handles(several)
-        )),
+        )
+        .into()),
     }
 }
 
 /// Returns the different keys that have a label on these servers. Fails if there is none.
-async fn labelled(cluster: &mut Cluster, servers: &[usize], label: &str) -> Result<Vec<KeySummary>, String> {
+async fn labelled(
+    cluster: &mut Cluster,
+    servers: &[usize],
+    label: &str,
+) -> Result<Vec<KeySummary>, NameError> {
     let quoted = format!("{:?}", shown(label));
     let lists = ask(cluster, servers, FindLabelled { label: label.to_owned() }).await;
     let lists = lists.map_err(|cause| format!("the label {quoted} cannot be looked up: {cause}"))?;
@@ -144,7 +165,8 @@ async fn labelled(cluster: &mut Cluster, servers: &[usize], label: &str) -> Resu
     if keys.is_empty() {
         let suggestion = near_label(cluster, servers, label).await;
         let suggestion = suggestion.map(|near| format!("; did you mean {:?}?", shown(&near)));
-        return Err(format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default()));
+        let reason = format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default());
+        return Err(if lists.len() == servers.len() { NameError::NoKey(reason) } else { reason.into() });
     }
     // The command sends the handle also to a server that lacks the label, where it must not reach another key.
     if keys.len() <= 2 && lists.iter().any(|list| list.len() < keys.len()) {
@@ -153,7 +175,8 @@ async fn labelled(cluster: &mut Cluster, servers: &[usize], label: &str) -> Resu
                 let handle = key.handle;
                 return Err(format!(
                     "{quoted} is key {handle}, but that is another key on some servers; select a server"
-                ));
+                )
+                .into());
             }
         }
     }

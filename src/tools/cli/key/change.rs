@@ -93,7 +93,14 @@ impl Share {
         if self.role != Role::CryptoUser {
             return Err(CliError::new("A key is shared with crypto-users only"));
         }
-        let key = self.key_filter.find(session)?;
+        // An unshare that finds no key, no user or no share has nothing to do, as in a script's second run.
+        let bearing_if_needless =
+            if sharing == Sharing::Share { Bearing::Deletions } else { Bearing::Nothing };
+        let Some(key) = Condition::single_or_none(session, &self.key_filter.filter)? else {
+            session.result.bearing = bearing_if_needless;
+            return Err(CliError::no_key());
+        };
+        let key = Condition::if_available(session, key)?;
         self.approval_option.submit(session)?;
         let (message, invalid_input) = match sharing {
             Sharing::Share => (
@@ -116,9 +123,12 @@ impl Share {
             (Refusal::KeyQuorumNeedsUser, &needed),
         ];
         let shared = session.wait(async |cluster| cluster.share(&key, &self.username, sharing).await);
-        if sharing == Sharing::Unshare && matches!(shared, Err(client::Error::Refused(Refusal::InvalidInput)))
-        {
-            session.result.bearing = Bearing::Nothing;
+        let is_needless = match shared {
+            Err(client::Error::Refused(Refusal::NoSuchUser)) => session.cluster().unreached().0.is_empty(),
+            _ => matches!(shared, Err(client::Error::Refused(Refusal::InvalidInput))),
+        };
+        if is_needless {
+            session.result.bearing = bearing_if_needless;
         }
         shared.map_err(|error| session.describe(error, &messages))?;
         success(Message { message })

@@ -88,11 +88,20 @@ impl Condition {
         session: &mut Session<'_>,
         conditions: &[Self],
     ) -> Result<Key, CliError> {
+        Self::single_or_none(session, conditions)?.ok_or_else(CliError::no_key)
+    }
+
+    /// Works like [`single`](Self::single), but returns `None` if every HSM has responded that no key matches.
+    pub(super) fn single_or_none(
+        session: &mut Session<'_>,
+        conditions: &[Self],
+    ) -> Result<Option<Key>, CliError> {
         conditions.iter().try_for_each(Self::require_value)?;
         let (found, missed) = Self::find(session, conditions)?;
         match found.as_slice() {
-            [] => Err(CliError::new("No key matches the filter").unless_missed("such a key", &missed)),
-            [key] => Ok(key.clone()),
+            [] if missed.0.is_empty() => Ok(None),
+            [] => Err(CliError::unknown("such a key", &missed)),
+            [key] => Ok(Some(key.clone())),
             several => Err(CliError(format!(
                 "Key selection criteria matched {} keys. Refine selection criteria to select a single key.",
                 several.len()
@@ -106,7 +115,11 @@ impl Condition {
         session: &mut Session<'_>,
         conditions: &[Self],
     ) -> Result<Key, CliError> {
-        let mut key = Self::single(session, conditions)?;
+        let key = Self::single(session, conditions)?;
+        Self::if_available(session, key)
+    }
+
+    pub(super) fn if_available(session: &mut Session<'_>, mut key: Key) -> Result<Key, CliError> {
         if session.is_crypto_user() {
             session.run(async |cluster| cluster.check_availability(&mut key).await)?;
         }

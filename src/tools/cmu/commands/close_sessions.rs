@@ -1,10 +1,13 @@
 //! The `closeSessions` command.
 
+use crate::tools::Bearing;
 use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
+use client::cluster::ServerError;
+use protocol::Refusal;
 use protocol::user::{EndSessions, UserType};
 
 pub(super) static COMMAND: Command = Command {
@@ -41,7 +44,16 @@ impl Action for CloseSessions {
         let repeat_line = format!("closeSessions {type_word} {name}");
         let operation = EndSessions { user_type: UserType::parse(&type_word), name };
         let verify_command = "listUsers";
-        Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation)
+        let result = Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation);
+        let no_such_user = ServerError::Refused(Refusal::NoSuchUser);
+        if session
+            .scope()
+            .into_iter()
+            .all(|number| session.tally.latest_failure(number) == Some(&no_such_user))
+        {
+            session.result.bearing = Bearing::Nothing;
+        }
+        result
     }
 
     fn check(&self, _: &mut SyntaxCheck) -> Result<(), Stop> {

@@ -33,13 +33,13 @@ still to arrive by replication, and the command does not prompt for confirmation
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
         let users = UserRef::parse_list(args, &USERS)?;
-        let sharing = if args.boolean(&SHARING)? { Sharing::Share } else { Sharing::Unshare };
-        let share = Share { handle, users, sharing };
-        match (args.has(&IF_SHARED), sharing) {
-            (false, _) => Ok(Box::new(share)),
-            (true, Sharing::Unshare | Sharing::UnshareIfShared) => Ok(Box::new(UnshareIfShared(Share { sharing: Sharing::UnshareIfShared, ..share }))),
-            (true, Sharing::Share) => Err(UsageError::Invalid { word: "1".to_owned(), expected: "0, which -ifShared needs" }),
-        }
+        let sharing = match (args.boolean(&SHARING)?, args.has(&IF_SHARED)) {
+            (true, false) => Sharing::Share,
+            (false, false) => Sharing::Unshare,
+            (false, true) => Sharing::UnshareIfShared,
+            (true, true) => return Err(UsageError::Invalid { word: "1".to_owned(), expected: "0, which -ifShared needs" }),
+        };
+        Ok(Box::new(Share { handle, users, sharing }))
     },
 };
 
@@ -47,22 +47,25 @@ const USERS: Argument = Argument::word("user-ids", Kind::UserIds);
 
 const IF_SHARED: Argument = Argument::switch("-ifShared").overriding();
 
-/// An unshare that needs no share, and leaves out each server that lacks the key or the users.
-struct UnshareIfShared(Share);
-
 impl Action for Share {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let result = self.change(session);
-        if self.sharing == Sharing::Unshare
-            && session.tally.has_failed_only_by(Refusal::InvalidInput, &session.scope())
-        {
+        let result = match self.sharing {
+            Sharing::Share | Sharing::Unshare => self.change(session),
+            Sharing::UnshareIfShared => self.unshare_if_shared(session),
+        };
+        let has_failed = result.as_ref().is_err_and(|stop| stop.outcome().is_failure());
+        if has_failed && self.sharing != Sharing::Share && self.is_shared_nowhere(session) {
             session.result.bearing = Bearing::Nothing;
         }
         result
     }
 
+    fn is_needless_without_key(&self) -> bool {
+        self.sharing != Sharing::Share
+    }
+
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.confirm()
+        if self.sharing == Sharing::UnshareIfShared { Ok(()) } else { check.confirm() }
     }
 }
 
@@ -87,14 +90,13 @@ impl Share {
             UserLists::read(session, servers).request(|users| self.operation(users))
         })
     }
-}
 
-impl Action for UnshareIfShared {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self(share @ Share { handle, .. }) = *self;
+    /// Makes an unshare that needs no share, and leaves out each server that lacks the key or the users.
+    fn unshare_if_shared(&self, session: &mut Session<'_>) -> Result<(), Stop> {
+        let handle = self.handle;
         let scope = session.scope();
         session.reconnect(&scope);
-        let checked = share.check_users(session)?;
+        let checked = self.check_users(session)?;
         let mut skipped = checked.servers_without_users()?;
         let described = session
             .without_fault_count(async |cluster| cluster.read(&scope, DescribeKey { handle }).await)?;
@@ -109,11 +111,11 @@ impl Action for UnshareIfShared {
         let change = Change {
             share: Some(checked),
             skipped,
-            ..Change::new(COMMAND.name, share.command_line(), "getKeyInfo")
+            ..Change::new(COMMAND.name, self.command_line(), "getKeyInfo")
         };
         // As for a share by name, the probe settles which servers take part.
         change.run_after_probe(session, ListTokens, |session, servers| {
-            UserLists::read(session, servers).request(|users| share.operation_among(users))
+            UserLists::read(session, servers).request(|users| self.operation_among(users))
         })
     }
 }

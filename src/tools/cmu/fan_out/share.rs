@@ -13,7 +13,7 @@ use crate::tools::cmu::{Session, Stop};
 use crate::ui::sanitize::shown;
 use client::cluster::{ChangeOutcome, ServerError};
 use protocol::Refusal;
-use protocol::key::{KeyHandle, ShareKey, Sharing};
+use protocol::key::{DescribeKey, KeyHandle, ShareKey, Sharing};
 use protocol::user::{ListUsers, UserId, UserRow, UserType};
 
 /// The arguments of `shareKey`, as typed.
@@ -56,6 +56,28 @@ impl Share {
     pub(in crate::tools::cmu) fn operation_among(&self, users: &[UserRow]) -> ShareKey {
         let users = self.crypto_users().filter_map(|user| Some(user.find(users)?.id)).collect();
         ShareKey { handle: self.handle, users, sharing: self.sharing }
+    }
+
+    /// Returns whether the servers in scope are known to share the key with none of the users, as is so if a server lacks
+    /// the key or the users. Call this after an unshare has failed.
+    pub(in crate::tools::cmu) fn is_shared_nowhere(&self, session: &mut Session<'_>) -> bool {
+        let scope = session.scope();
+        // If the other servers have only found no share to end, the operator may have allowed skipping a server.
+        let may_skip = session.tally.has_failed_only_by(Refusal::InvalidInput, &scope);
+        let lists = BTreeMap::from_iter(session.replies_without_fault_count(&scope, ListUsers));
+        let describe = DescribeKey { handle: self.handle };
+        let Ok(keys) = session.without_fault_count(async |cluster| cluster.read(&scope, describe).await)
+        else {
+            return false;
+        };
+        scope.iter().zip(keys).all(|(number, key)| {
+            let Some(list) = lists.get(number) else { return may_skip };
+            let users = self.operation_among(list).users;
+            match key {
+                Ok(key) => !users.iter().any(|user| key.shared_with.contains(user)),
+                Err(error) => users.is_empty() || error == ServerError::Refused(Refusal::InvalidHandle),
+            }
+        })
     }
 
     pub(in crate::tools::cmu) fn command_line(&self) -> String {
