@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::stop::{Decision, Hazard, OnError, Policy, decide};
 use super::{Directive, Impact};
 use crate::tools::outcome::{CommandResult, ErrorKind};
-use crate::tools::{Bearing, Restrictions, Step};
+use crate::tools::{Bearing, Restriction, Restrictions, Step};
 use crate::ui::{InputStatus, Place};
 
 /// The hazards of all sessions and files of one run. All clones of this value share them.
@@ -19,6 +19,8 @@ struct State {
     file: String,
     /// The first hazard of each kind that is not settled.
     incidents: Vec<Incident>,
+    /// The servers that have accepted the last login. The intended user is logged in there, even if the login has failed.
+    logged_in_on: Vec<usize>,
 }
 
 struct Incident {
@@ -84,6 +86,9 @@ impl Guard {
             Bearing::AllServers => (&[Hazard::Selection], true),
         };
         let mut state = self.state();
+        if hazards.contains(&Hazard::Login) {
+            state.logged_in_on.clone_from(&result.logged_in_on);
+        }
         if is_settled {
             return state.incidents.retain(|incident| !hazards.contains(&incident.hazard));
         }
@@ -131,19 +136,27 @@ impl Guard {
     /// Returns what the next line may not do.
     pub(super) fn restrictions(&self) -> Restrictions {
         let state = self.state();
-        let reason = |step| state.preventing(step).next().map(|incident| incident.reason.clone());
-        Restrictions { on_change: reason(Step::Change), on_deletion: reason(Step::Delete) }
+        let restriction = |incident: &Incident| {
+            let step =
+                [Step::Change, Step::Delete].into_iter().find(|step| state.prevents(incident, *step))?;
+            let except_on =
+                if incident.hazard == Hazard::Login { state.logged_in_on.clone() } else { Vec::new() };
+            Some(Restriction { step, except_on, reason: incident.reason.clone() })
+        };
+        Restrictions(state.incidents.iter().filter_map(restriction).collect())
     }
 
     /// Returns the reason why a directive may not run, if there is one. A directive has a login and servers of its own,
     /// so only a deletion is restricted.
     pub(crate) fn restriction_on(&self, directive: &Directive<'_>) -> Option<String> {
-        if directive.impact == Impact::Deletes { self.restrictions().on_deletion } else { None }
+        let step = if directive.impact == Impact::Deletes { Step::Delete } else { Step::Read };
+        self.restrictions().permit(step).err().map(str::to_owned)
     }
 
     /// Returns the first line of the current file that has stopped the run, if one has.
     pub(crate) fn stopping_line(&self) -> Option<usize> {
-        self.state().preventing(Step::Read).filter_map(|incident| incident.line).min()
+        let state = self.state();
+        state.incidents.iter().filter(|it| state.prevents(it, Step::Read)).filter_map(|it| it.line).min()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -165,8 +178,8 @@ impl State {
         }
     }
 
-    fn preventing(&self, step: Step) -> impl Iterator<Item = &Incident> {
-        self.incidents.iter().filter(move |it| decide(self.policy, it.hazard, step) != Decision::Run)
+    fn prevents(&self, incident: &Incident, step: Step) -> bool {
+        decide(self.policy, incident.hazard, step) != Decision::Run
     }
 }
 

@@ -27,6 +27,6 @@ mod tool;
 pub(crate) use intent::Intent;
 pub(crate) use masked::redact_for_any_tool;
 pub(crate) use options::takes_value;
-pub(crate) use restriction::{Bearing, Permit, Restrictions, Step};
+pub(crate) use restriction::{Bearing, Permit, Restriction, Restrictions, Step};
 pub(crate) use session::Session;
 pub use tool::Tool;

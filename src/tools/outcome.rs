@@ -42,6 +42,8 @@ pub struct CommandResult {
     /// The printed values that differ from run to run.
     pub unstable: Vec<Unstable>,
     pub(crate) bearing: Bearing,
+    /// The console's servers that have accepted the command's login, even if others have refused it.
+    pub(crate) logged_in_on: Vec<usize>,
 }
 
 /// The reason why a command failed. The message contains no password.
@@ -149,6 +151,7 @@ impl Default for CommandResult {
             effects: Vec::new(),
             unstable: Vec::new(),
             bearing: Bearing::default(),
+            logged_in_on: Vec::new(),
         }
     }
 }

@@ -16,11 +16,17 @@ pub(crate) enum Step {
     Delete,
 }
 
-/// The reasons why a line may not take a [`Step`].
+/// The reasons why a line may not take a [`Step`], the earliest first.
 #[derive(Default)]
-pub struct Restrictions {
-    pub(crate) on_change: Option<String>,
-    pub(crate) on_deletion: Option<String>,
+pub struct Restrictions(pub(crate) Vec<Restriction>);
+
+/// One reason why a line may not take a [`Step`].
+pub(crate) struct Restriction {
+    /// The mildest step that is restricted.
+    pub(crate) step: Step,
+    /// The console's servers on which the step is allowed all the same.
+    pub(crate) except_on: Vec<usize>,
+    pub(crate) reason: String,
 }
 
 /// The proof that the [`Restrictions`] allow a step. Whatever sends a change demands this value.
@@ -50,12 +56,17 @@ pub(crate) enum Bearing {
 impl Restrictions {
     /// Fails with the reason why the step may not be taken, if there is one.
     pub(crate) fn permit(&self, step: Step) -> Result<Permit, &str> {
-        let reason = match step {
-            Step::Read => None,
-            Step::Change => self.on_change.as_deref(),
-            Step::Delete => self.on_deletion.as_deref(),
+        self.permit_on(step, &[])
+    }
+
+    /// Works like [`permit`](Self::permit), for a step on these servers of the console. With no servers, the step may be
+    /// on any.
+    pub(crate) fn permit_on(&self, step: Step, servers: &[usize]) -> Result<Permit, &str> {
+        let is_excepted = |it: &Restriction| {
+            !servers.is_empty() && servers.iter().all(|number| it.except_on.contains(number))
         };
-        reason.map_or(Ok(Permit(())), Err)
+        let first = self.0.iter().find(|it| step >= it.step && !is_excepted(it));
+        first.map_or(Ok(Permit(())), |it| Err(&it.reason))
     }
 }
 

@@ -10,10 +10,15 @@ use crate::tools::{Permit, Step};
 use client::cluster::Cluster;
 
 impl Session<'_> {
-    /// Fails if the running command may not make its change. Call this after the command's prompts.
+    /// Fails if the running command may not change the servers in scope. Call this after the command's prompts.
     pub(super) fn permit(&mut self) -> Result<Permit, Stop> {
+        self.permit_on(&self.scope())
+    }
+
+    /// Works like [`permit`](Self::permit), for a command that changes other servers than those in scope.
+    pub(super) fn permit_on(&mut self, servers: &[usize]) -> Result<Permit, Stop> {
         let (name, step) = self.running.as_ref().map_or(("", Step::Change), |it| (it.name, it.intent.step()));
-        self.restrictions.permit(step.max(Step::Change)).map_err(|reason| {
+        self.restrictions.permit_on(step.max(Step::Change), servers).map_err(|reason| {
             self.core.result.fail(ErrorKind::Withheld, &format!("{name} failed: {reason}"));
             Stop::failed(reason)
         })

@@ -62,6 +62,8 @@ impl Action for LoginHsm {
         // If the login was refused, warn of any whitespace or quotation marks around the password.
         client::login::warn_if_refused(&login.password, &responses);
         keep_credentials(session, &login, &responses);
+        let accepted = responses.iter().filter(|(_, response)| response.is_ok());
+        session.result.logged_in_on = accepted.map(|(number, _)| *number).collect();
 
         // Later advice needs to know which servers have refused the password, and whether the user needs `-2fa`.
         let user = LoggedInUser { user_type, name: login.name };

@@ -89,8 +89,8 @@ impl Action for SyncHsm {
         let Some(source) = session.pinned else {
             return Err(Stop::not_in_server_mode());
         };
-        let permit = session.permit()?;
         let destinations = self.destinations(session, source)?;
+        let permit = session.permit_on(&destinations)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
         let mut sync =

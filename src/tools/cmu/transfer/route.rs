@@ -75,7 +75,7 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
-    let permit = session.permit()?;
+    let permit = session.permit_on(&[route.destination])?;
     let response = query_server(session, route.source, T::Kind::extract(&[command.id()]));
     let extracted = only_result(T::Kind::extracted(response, BATCH_SIZE));
     let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
