@@ -25,6 +25,8 @@ struct State {
 
 struct Incident {
     hazard: Hazard,
+    /// The policy under which the hazard has arisen. A later `--on-error continue` does not excuse it.
+    policy: Policy,
     /// The line's number. `None` if the line was typed, or is in an earlier file.
     line: Option<usize>,
     /// The reason that a refusal gives.
@@ -40,7 +42,7 @@ impl Guard {
     /// Begins another file of the run. Whatever would have held back a deletion in the last file still does.
     pub(crate) fn begin_file(&self, name: &str, policy: Policy) {
         let mut state = self.state();
-        state.set_policy(policy);
+        state.policy = policy;
         name.clone_into(&mut state.file);
         state.incidents.truncate(1);
         for incident in &mut state.incidents {
@@ -51,8 +53,7 @@ impl Guard {
     /// Sets the `--on-error` of the command line and of the file.
     pub(super) fn set_on_error(&self, given: Option<OnError>, stated: Option<OnError>) {
         let mut state = self.state();
-        let policy = Policy { given, stated, ..state.policy };
-        state.set_policy(policy);
+        state.policy = Policy { given, stated, ..state.policy };
     }
 
     /// A new session goes to all servers, as its author must intend. But a failed selection has not been settled.
@@ -60,7 +61,9 @@ impl Guard {
         let mut state = self.state();
         if let Some(at) = state.incidents.iter().position(|it| it.hazard == Hazard::Selection) {
             let failure = Incident { hazard: Hazard::Failure, ..state.incidents.remove(at) };
-            state.add(Hazard::Failure, |_| failure);
+            if !state.has(Hazard::Failure) {
+                state.incidents.push(failure);
+            }
         }
     }
 
@@ -95,22 +98,12 @@ impl Guard {
         let was_withheld = result.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Withheld);
         for &hazard in hazards {
             let what = if was_withheld { "was not run" } else { hazard.describe() };
-            state.add(hazard, |file| match place() {
-                Ok(place) => Incident::at(hazard, place, file, what),
-                // An expect script may react to the word "error" in the option's name.
-                Err(typed) => Incident {
-                    hazard,
-                    line: None,
-                    reason: format!(
-                        "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
-                    ),
-                },
-            });
+            state.add(hazard, what, &place);
         }
     }
 
     fn note(&self, hazard: Hazard, place: Place) {
-        self.state().add(hazard, |file| Incident::at(hazard, place, file, hazard.describe()));
+        self.state().add(hazard, hazard.describe(), || Ok(place));
     }
 
     /// Notes a hazard in the file that is being played.
@@ -165,29 +158,39 @@ impl Guard {
 }
 
 impl State {
-    /// A hazard that the old policy has tolerated stays tolerated.
-    fn set_policy(&mut self, policy: Policy) {
-        let old = std::mem::replace(&mut self.policy, policy);
-        self.incidents.retain(|it| decide(old, it.hazard, Step::Delete) != Decision::Run);
+    /// Adds an incident, unless the policy tolerates the hazard, or there is one of its kind. `what` says what has
+    /// happened to the line. `place` returns the line's place, or else the text of the typed line.
+    fn add(&mut self, hazard: Hazard, what: &str, place: impl FnOnce() -> Result<Place, String>) {
+        if decide(self.policy, hazard, Step::Delete) == Decision::Run || self.has(hazard) {
+            return;
+        }
+        let (line, reason) = match place() {
+            Ok(Place { source, line }) => {
+                let source = source.as_deref().unwrap_or(&self.file);
+                (
+                    Some(line),
+                    format!("not run, because {source}:{line} {what}; --on-error continue overrides that"),
+                )
+            }
+            // An expect script may react to the word "error" in the option's name.
+            Err(typed) => (
+                None,
+                format!(
+                    "not run, because `{typed}` {what} while this line was waiting; enter it again to run it"
+                ),
+            ),
+        };
+        self.incidents.push(Incident { hazard, policy: self.policy, line, reason });
     }
 
-    /// Adds the incident that `make` returns for the current file's name, unless there is one of its kind.
-    fn add(&mut self, hazard: Hazard, make: impl FnOnce(&str) -> Incident) {
-        if self.policy.is_protective() && self.incidents.iter().all(|it| it.hazard != hazard) {
-            self.incidents.push(make(&self.file));
-        }
+    fn has(&self, hazard: Hazard) -> bool {
+        self.incidents.iter().any(|it| it.hazard == hazard)
     }
 
     fn prevents(&self, incident: &Incident, step: Step) -> bool {
-        decide(self.policy, incident.hazard, step) != Decision::Run
-    }
-}
-
-impl Incident {
-    fn at(hazard: Hazard, Place { source, line }: Place, file: &str, what: &str) -> Self {
-        let source = source.as_deref().unwrap_or(file);
-        let reason = format!("not run, because {source}:{line} {what}; --on-error continue overrides that");
-        Self { hazard, line: Some(line), reason }
+        [incident.policy, self.policy]
+            .iter()
+            .any(|policy| decide(*policy, incident.hazard, step) != Decision::Run)
     }
 }
 

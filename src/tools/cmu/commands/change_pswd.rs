@@ -12,7 +12,7 @@ use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, SyntaxCheck
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use protocol::second_factor::{GetDigest, Purpose};
-use protocol::user::{self, UserType};
+use protocol::user::{self, ListUsers, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "changePswd",
@@ -40,12 +40,26 @@ struct ChangePswd(Credentials);
 
 impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Credentials { type_word, name, password, second_factor } = self.0;
-        let user_type = UserType::parse(&type_word);
-        // This may be a repeated activation. If the cluster has not been activated, the next login fails.
-        if user_type == UserType::PreCo {
+        let preco = (UserType::parse(&self.0.type_word) == UserType::PreCo).then(|| self.0.name.clone());
+        let result = self.change(session);
+        if result.is_err() && preco.is_some_and(|name| is_activated(session, &name)) {
             session.result.bearing = Bearing::Nothing;
         }
+        result
+    }
+
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        check_type(&check.script, UserType::parse(&self.0.type_word))?;
+        self.0.password.check_new(check)?;
+        check.confirm()?;
+        self.0.check_second_factor(check)
+    }
+}
+
+impl ChangePswd {
+    fn change(self, session: &mut Session<'_>) -> Result<(), Stop> {
+        let Credentials { type_word, name, password, second_factor } = self.0;
+        let user_type = UserType::parse(&type_word);
         // Check first, so that the operator does not type a password for a command that cannot succeed. But a program
         // that was written for AWS's CMU waits for the prompts, and expects the error only afterwards. If such a
         // program may be typing, the `check_` functions accept any input, and the HSMs reject what is invalid.
@@ -111,11 +125,14 @@ impl Action for ChangePswd {
         }
         result
     }
+}
 
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check_type(&check.script, UserType::parse(&self.0.type_word))?;
-        self.0.password.check_new(check)?;
-        check.confirm()?;
-        self.0.check_second_factor(check)
-    }
+/// Returns whether the PRECO of this name has become a CO on every server that responds, as by an earlier run of the
+/// script.
+fn is_activated(session: &mut Session<'_>, name: &str) -> bool {
+    let lists = session.replies_without_fault_count(&session.scope(), ListUsers);
+    let is_officer = |user: &UserRow| user.user_type == UserType::Co;
+    let is_preco = |user: &UserRow| user.user_type == UserType::PreCo && user.name.eq_ignore_ascii_case(name);
+    !lists.is_empty()
+        && lists.iter().all(|(_, users)| users.iter().any(is_officer) && !users.iter().any(is_preco))
 }
