@@ -23,6 +23,13 @@ pub(crate) enum Lifetime {
     Lasting,
 }
 
+impl Lifetime {
+    /// Returns whether the users and keys outlive the run, so that there is something to lose.
+    pub(crate) fn outlives_run(self) -> bool {
+        matches!(self, Self::DevDir | Self::Lasting)
+    }
+}
+
 impl ClusterKind {
     /// The cluster of `--dev`.
     pub(crate) const THROW_AWAY: Self = Self { lifetime: Lifetime::Program, accepts_directives: true };

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use super::Directive;
 use crate::hsms::ClustersError;
 
 /// An error from preparing a test cluster or running a directive.
@@ -21,6 +22,9 @@ pub enum RunnerError {
     NoDirective,
     #[error("not a directive; the form is: #! {0}")]
     Malformed(&'static str),
+    /// The text is empty, or a further line that says how to inject the fault for real.
+    #[error("a fault needs a test cluster, or --rehearse, which injects it into a copy of this cluster{0}")]
+    NoFaults(String),
     #[error("{0} is for a development cluster: use --dev or --dev-dir")]
     NeedsDevelopment(&'static str),
     #[error("another tool can only follow in a script with text output")]
@@ -59,8 +63,14 @@ pub enum RunnerError {
 #[error("{line}: {cause}")]
 pub struct DirectiveError {
     /// The directive, without its passwords.
-    pub(super) line: String,
-    pub(super) cause: Box<RunnerError>,
+    line: String,
+    cause: Box<RunnerError>,
+}
+
+impl DirectiveError {
+    pub(super) fn new(line: &str, cause: RunnerError) -> Self {
+        Self { line: Directive::redacted(line), cause: Box::new(cause) }
+    }
 }
 
 impl RunnerError {

@@ -106,6 +106,11 @@ impl Guard {
         self.state().add(hazard, hazard.describe(), || Ok(place));
     }
 
+    /// Notes a hazard in a line that was typed.
+    pub(super) fn note_typed(&self, hazard: Hazard, line: String) {
+        self.state().add(hazard, hazard.describe(), || Err(line));
+    }
+
     /// Notes a hazard in the file that is being played.
     pub(crate) fn note_line(&self, hazard: Hazard, line: usize) {
         self.note(hazard, Place { source: None, line });

@@ -7,6 +7,7 @@
 //! A *directive* is a line that begins with `#!`, and is an instruction for the runner, not for the tool. It may start
 //! another session, inject a fault, or run a *set-up*, which is a list of commands that create users and keys.
 
+mod admission;
 mod commands;
 mod directed;
 mod directive;
@@ -31,7 +32,7 @@ mod stop;
 
 use std::cell::{Cell, RefCell};
 
-use crate::hsms::{Clusters, ClustersError};
+use crate::hsms::Clusters;
 use crate::tools::Tool;
 use hsmd::faults::FaultSpec;
 
@@ -133,15 +134,6 @@ impl Runner {
             Action::Tool(..) => {}
         }
         Ok(None)
-    }
-
-    /// Fails unless the directive is allowed on this cluster.
-    fn admit(&self, directive: &Directive<'_>) -> Result<(), RunnerError> {
-        if directive.needs.are_met_by(self.clusters.kind) {
-            Ok(())
-        } else {
-            Err(ClustersError::NotDevelopment.into())
-        }
     }
 
     fn create_clone(&self, nodes: u32) -> Result<(), RunnerError> {

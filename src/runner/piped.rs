@@ -14,7 +14,7 @@ use super::{
     Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Runner,
     RunnerError, SessionOptions, SessionStatus, code, directive, help, run_commands,
 };
-use crate::hsms::{ClustersError, Site};
+use crate::hsms::Site;
 use crate::tools::outcome::Effect;
 use crate::tools::{Session, Step, Tool};
 use crate::ui::{
@@ -82,8 +82,7 @@ enum Stop {
 }
 
 impl Piped {
-    /// `own_tool` is the tool of this program. Without a test cluster, directives that need one are ignored with a
-    /// warning.
+    /// `own_tool` is the tool of this program.
     pub(crate) fn new(own_tool: Tool, runner: Rc<Runner>, driver: Driver) -> Rc<Self> {
         Rc::new(Self {
             runner,
@@ -264,24 +263,19 @@ impl Piped {
             return self.directives_code.set(if self.driver == Driver::Person { 0 } else { code::FAILED });
         }
 
-        match self.run_directive(text) {
-            Ok(()) => {}
-            Err(error) if self.ends_script(&error) => {
-                self.stop
-                    .replace(Some(Stop::Failed(DirectiveError { line: shown(), cause: Box::new(error) })));
-            }
-            Err(error) => {
-                ui::report(&format!("{}: warning: ignored {}: {error}", own_tool.name(), shown()));
-                if let (RunnerError::Clusters(ClustersError::NotDevelopment), Some(Action::Fault(fault))) =
-                    (&error, Action::in_line(line))
-                    && !fault.what.removes_data()
-                {
-                    ui::report(&format!("On a lasting cluster, run `hsmd fault DIR {fault}` in a shell"));
-                }
-                if runner.clusters.kind.accepts_directives {
-                    source.notify(Event::Failed);
-                }
-            }
+        let Err(error) = self.run_directive(text) else { return };
+        let is_passed_over = runner.passes_over(text, &error, runner.guard.policy().on_error());
+        if !is_passed_over && self.driver != Driver::Person {
+            self.stop.replace(Some(Stop::Failed(DirectiveError::new(line, error))));
+            return;
+        }
+        ui::report(&format!("{}: warning: ignored {}: {error}", own_tool.name(), shown()));
+        // A person's session goes on, but the lines that were pasted below the directive may rely on it.
+        if !is_passed_over {
+            runner.guard.note_typed(Hazard::Failure, shown());
+        }
+        if !is_passed_over || runner.clusters.kind.accepts_directives {
+            source.notify(Event::Failed);
         }
     }
 
@@ -326,19 +320,6 @@ impl Piped {
     /// Returns whether a directive has ended the current session.
     pub(crate) fn has_halted(&self) -> bool {
         self.stop.borrow().is_some()
-    }
-
-    /// Returns whether a failed directive ends the input. It never does for a person.
-    ///
-    /// A script also goes on if the line can be treated as a comment. That is so if the line resembles no directive, or
-    /// if this is not a test cluster and the directive is malformed or needs one.
-    fn ends_script(&self, error: &RunnerError) -> bool {
-        let is_comment = match error {
-            RunnerError::NoDirective | RunnerError::Clusters(ClustersError::NotDevelopment) => true,
-            RunnerError::Malformed(_) => !self.runner.clusters.kind.accepts_directives,
-            _ => false,
-        };
-        !is_comment && self.driver != Driver::Person
     }
 }
 

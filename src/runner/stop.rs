@@ -74,7 +74,7 @@ pub(crate) enum Decision {
 impl Policy {
     /// Returns whether there is data to protect: it outlives the run, and the operator has not waived its protection.
     pub(crate) fn is_protective(self) -> bool {
-        matches!(self.lifetime, Lifetime::DevDir | Lifetime::Lasting) && self.given != Some(OnError::Continue)
+        self.lifetime.outlives_run() && self.given != Some(OnError::Continue)
     }
 
     /// Returns the `--on-error` that is in effect. A transcript may have been written for a test cluster, so on a

@@ -117,7 +117,7 @@ pub(crate) enum FindingKind {
     #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
     NeedsTestCluster(String),
     #[error(
-        "{}, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
+        "{}, add --rehearse, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
         Self::NeedsTestCluster("a fault".to_owned())
     )]
     FaultOnLastingCluster,

@@ -9,7 +9,7 @@ use crate::tools::{Tool, redact_for_any_tool};
 use crate::ui::redact_complete_line;
 
 pub(crate) use table::{Action, Impact, Needs};
-pub(super) use table::{FORMS, Form};
+pub(super) use table::{FORMS, Form, Role};
 
 /// A parsed directive, with the facts that its row in the [`table`] gives.
 pub(crate) struct Directive<'a> {
@@ -43,6 +43,21 @@ fn resembled_form(text: &str) -> Option<&'static Form> {
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
     FORMS.iter().find(|form| !EVERYDAY_KEYWORDS.contains(&form.keyword()) && is_near(form.keyword()))
+}
+
+/// Returns the role of a directive that cannot be obeyed, or `None` if its text is invalid and reads like a comment.
+/// `server 1 is dwon` and `tool kmu` are meant as directives, whereas `server names follow` and `too slow` are not.
+pub(super) fn role_of(text: &str) -> Option<Role> {
+    let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+    let form = FORMS.iter().find(|form| form.keyword() == keyword).or_else(|| resembled_form(text))?;
+    let argument = rest.split_whitespace().next().unwrap_or_default();
+    let is_meant = Directive::parse(text).is_ok()
+        || (form.role == Role::Session && keyword.eq_ignore_ascii_case(form.keyword()))
+        || keyword.ends_with(|it: char| it.is_ascii_digit())
+        || argument.starts_with(|it: char| it.is_ascii_digit() || it == '+' || it == '-')
+        || argument == "all"
+        || Tool::named(argument).is_some();
+    is_meant.then_some(form.role)
 }
 
 impl<'a> Action<'a> {

@@ -49,10 +49,24 @@ pub(crate) enum Impact {
     Deletes,
 }
 
+/// What a directive is to its script. That decides whether the script can go on without it on a lasting cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::runner) enum Role {
+    /// It only describes a test's fixture, which a real cluster has already, so it is passed over.
+    Fixture,
+    /// The lines below it expect a failure, so it is passed over only under `--on-error continue`.
+    Fault,
+    /// The lines below it rely on it.
+    Step,
+    /// It says how the lines below it run, so a line with its exact keyword is never taken for a comment.
+    Session,
+}
+
 /// A row of the table.
 pub(in crate::runner) struct Form {
     /// The syntax as help shows it, which begins with the keyword. A remark for error messages may follow a semicolon.
     pub(in crate::runner) syntax: &'static str,
+    pub(in crate::runner) role: Role,
     /// Parses the text after the keyword.
     pub(super) read: fn(&str) -> Option<Directive<'_>>,
 }
@@ -60,11 +74,17 @@ pub(in crate::runner) struct Form {
 pub(in crate::runner) static FORMS: [Form; 12] = [
     Form {
         syntax: "server N FAULT; `#! help` lists the faults",
+        role: Role::Fault,
         read: |text| fault(&format!("server {text}")),
     },
-    Form { syntax: "clock +N minutes, hours or days", read: |text| fault(&format!("clock {text}")) },
+    Form {
+        syntax: "clock +N minutes, hours or days",
+        role: Role::Fault,
+        read: |text| fault(&format!("clock {text}")),
+    },
     Form {
         syntax: "setup COMMAND",
+        role: Role::Fixture,
         read: |command| {
             let deletes = Tool::intended(command).and_then(|it| it.intent(command)) == Some(Intent::Delete);
             let impact = if deletes { Impact::Deletes } else { Impact::Prepares };
@@ -74,10 +94,12 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     // Like `cluster`, this describes a development cluster, and does nothing on any other.
     Form {
         syntax: "setup-file PATH",
+        role: Role::Fixture,
         read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::None),
     },
     Form {
         syntax: "options OPTION…, such as --timeout 2 --allow-unreachable",
+        role: Role::Session,
         read: |text| {
             let arguments = SessionArguments::parse(&words(non_empty(text)?))?;
             row(Action::Options(arguments), Needs::Nothing, Impact::BeginsSession)
@@ -85,6 +107,7 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     },
     Form {
         syntax: "cluster N [hsm1.medium | hsm2m.medium FIPS | hsm2m.medium NON_FIPS]",
+        role: Role::Fixture,
         read: |text| {
             let words = words(text);
             let (nodes, kind) = words.split_first()?;
@@ -97,22 +120,32 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     },
     Form {
         syntax: "clone N",
+        role: Role::Fixture,
         read: |nodes| row(Action::Clone(nodes.parse().ok()?), Needs::TestCluster, Impact::BeginsSession),
     },
     Form {
         syntax: "next key HANDLE… | next user ID…; each is decimal or 0x…, and at most 4294967295",
+        role: Role::Fixture,
         read: |text| row(Action::Next(next::parse(&words(text))?), Needs::TestCluster, Impact::Prepares),
     },
     Form {
         syntax: "file PATH",
+        role: Role::Step,
         read: |path| row(Action::File(non_empty(path)?), Needs::Nothing, Impact::None),
     },
     Form {
         syntax: "sign --officer NAME | --key FILE [OPTIONS] FILE",
-        read: |text| row(Action::Sign(non_empty(text)?), Needs::TestCluster, Impact::None),
+        role: Role::Step,
+        read: |text| {
+            let options = Vec::from_iter(text.split_whitespace().filter(|word| word.starts_with('-')));
+            let has_throwaway_key = options.iter().any(|option| option.starts_with("--officer"));
+            let needs = if has_throwaway_key { Needs::TestCluster } else { Needs::Nothing };
+            row(Action::Sign(text), needs, Impact::None).filter(|_| !options.is_empty())
+        },
     },
     Form {
         syntax: "tool cloudhsm_mgmt_util | key_mgmt_util | cloudhsm-cli [on original | on clone]",
+        role: Role::Session,
         read: |text| {
             let (name, site) = match words(text)[..] {
                 [name] => (name, None),
@@ -125,6 +158,7 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     },
     Form {
         syntax: "help",
+        role: Role::Fixture,
         read: |text| row(Action::Help, Needs::TestCluster, Impact::None).filter(|_| text.is_empty()),
     },
 ];

@@ -237,7 +237,11 @@ impl Reader {
                 if role != Role::Hidden && matches!(Action::in_line(line), Some(Action::Cluster(..))) {
                     self.page.has_cluster_in_block = true;
                 }
-                self.set(index, ParsedLine::new(LineKind::Directive, line), role);
+                // A signature may approve a real change, so it counts as a step that readers must be able to see.
+                let is_hidden_step =
+                    role == Role::Hidden && matches!(Action::in_line(line), Some(Action::Sign(_)));
+                let source = if is_hidden_step { Source::Hidden } else { Source::Prompted };
+                self.set(index, ParsedLine { source, ..ParsedLine::new(LineKind::Directive, line) }, role);
             }
         }
     }
