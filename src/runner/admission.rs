@@ -10,6 +10,7 @@ impl Runner {
         let cluster = self.clusters.kind;
         match (directive.needs, &directive.action) {
             (needs, _) if needs.are_met_by(cluster) => Ok(()),
+            (Needs::Rehearsal, _) => Err(RunnerError::NoRehearsal),
             (_, Action::Fault(_)) if directive.impact == Impact::Deletes => {
                 Err(RunnerError::NoFaults(String::new()))
             }

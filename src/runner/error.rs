@@ -25,6 +25,8 @@ pub enum RunnerError {
     /// The text is empty, or a further line that says how to inject the fault for real.
     #[error("a fault needs a test cluster, or --rehearse, which injects it into a copy of this cluster{0}")]
     NoFaults(String),
+    #[error("this run would be real; pass --rehearse, or remove this line")]
+    NoRehearsal,
     #[error("{0} is for a development cluster: use --dev or --dev-dir")]
     NeedsDevelopment(&'static str),
     #[error("another tool can only follow in a script with text output")]

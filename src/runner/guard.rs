@@ -111,6 +111,17 @@ impl Guard {
         self.state().add(hazard, hazard.describe(), || Err(line));
     }
 
+    /// Notes that a typed line has demanded a rehearsal in vain. An expect script would not notice the warning, so
+    /// nothing excuses this hazard.
+    pub(super) fn note_unmet_demand(&self) {
+        let mut state = self.state();
+        let reason =
+            "not run, because a rehearsal was demanded; start the program again, with or without --rehearse";
+        let incident =
+            Incident { hazard: Hazard::Demand, policy: state.policy, line: None, reason: reason.to_owned() };
+        state.incidents.insert(0, incident);
+    }
+
     /// Notes a hazard in the file that is being played.
     pub(crate) fn note_line(&self, hazard: Hazard, line: usize) {
         self.note(hazard, Place { source: None, line });
@@ -125,7 +136,7 @@ impl Guard {
     /// Notes how the next line was read. Whoever has entered an attended line has seen all hazards above it.
     pub(super) fn note_input(&self, status: &InputStatus) {
         if status.is_attended {
-            self.state().incidents.clear();
+            self.state().incidents.retain(|it| it.hazard == Hazard::Demand);
         } else if let Some(place) = &status.left_out {
             self.note(Hazard::LeftOut, place.clone());
         }
@@ -203,7 +214,7 @@ impl Hazard {
     /// Returns what a refusal says about the line.
     fn describe(self) -> &'static str {
         match self {
-            Self::LastCommand | Self::Failure | Self::EarlierFile => "has failed",
+            Self::LastCommand | Self::Failure | Self::EarlierFile | Self::Demand => "has failed",
             Self::Login => "has failed to log in",
             Self::Selection => "has failed to choose the servers",
             Self::LeftOut => "was not run, or shows another key handle",

@@ -39,7 +39,7 @@ use hsmd::faults::FaultSpec;
 pub use commands::run;
 pub(crate) use commands::{EndCause, run_commands};
 pub(crate) use directed::{Directed, Director};
-pub(crate) use directive::{Action, Directive, Impact, Needs, directive};
+pub(crate) use directive::{Action, Directive, Impact, Needs, REHEARSE, directive};
 pub(crate) use error::{DirectiveError, RunnerError};
 pub(crate) use file::{ShownFile, is_encoded};
 pub(crate) use guard::Guard;
@@ -131,7 +131,7 @@ impl Runner {
             // Outside a transcript there is nothing to compare the file with, so it is only shown.
             Action::File(path) => crate::ui::report(ShownFile::read(path)?.text.trim_end()),
             Action::Help => crate::ui::report(&help::page()),
-            Action::Tool(..) => {}
+            Action::Tool(..) | Action::None => {}
         }
         Ok(None)
     }

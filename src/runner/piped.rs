@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 
 use super::commands::Finished;
 use super::{
-    Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Runner,
+    Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Needs, Runner,
     RunnerError, SessionOptions, SessionStatus, code, directive, help, run_commands,
 };
 use crate::hsms::Site;
@@ -271,7 +271,9 @@ impl Piped {
         }
         ui::report(&format!("{}: warning: ignored {}: {error}", own_tool.name(), shown()));
         // A person's session goes on, but the lines that were pasted below the directive may rely on it.
-        if !is_passed_over {
+        if Directive::is_demand(line) && !Needs::Rehearsal.are_met_by(runner.clusters.kind) {
+            runner.guard.note_unmet_demand();
+        } else if !is_passed_over {
             runner.guard.note_typed(Hazard::Failure, shown());
         }
         if !is_passed_over || runner.clusters.kind.accepts_directives {

@@ -59,6 +59,8 @@ pub(crate) enum Hazard {
     Regression,
     /// The file has got a warning, so it can neither pass nor be updated.
     Warning,
+    /// A line at a terminal has demanded a rehearsal, and the run is real. In a script, that line ends the script.
+    Demand,
 }
 
 /// What happens to a step.
@@ -91,14 +93,15 @@ impl Policy {
 /// Decides what happens to a step below a hazard.
 pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
     use Hazard::{
-        Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, Regression, Selection,
-        Warning,
+        Demand, Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, Regression,
+        Selection, Warning,
     };
 
     // A file can state that it expects failures. That says nothing about its own mistakes, or other files.
     let heeds_failures = policy.on_error() != Some(OnError::Continue);
     match (hazard, policy.check, step) {
         (LastCommand, ..) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
+        (Demand, _, Step::Change | Step::Delete) => Decision::Refuse,
         _ if !policy.is_protective() => Decision::Run,
         (Warning, ..) => Decision::Stop,
         (LeftOut | NewOutput | Difference | Regression, Some(CheckMode::Check), _)

@@ -121,6 +121,12 @@ pub(crate) enum FindingKind {
         Self::NeedsTestCluster("a fault".to_owned())
     )]
     FaultOnLastingCluster,
+    /// The line demands a rehearsal, or starts a tool for one.
+    #[error(
+        "this is a rehearsal, which would run for real, so nothing was run; pass --rehearse, or remove this line; in a \
+         page, <!-- #! skip --> leaves out a block"
+    )]
+    NeedsRehearsal,
 
     #[error("{reason}: {line}")]
     Unplayed { reason: UnplayedReason, line: String },

@@ -137,8 +137,25 @@ impl Runbook {
         }
         errors.extend(first_standard_stream(filled.parsed_lines()));
         errors.extend(first_forbidden_step(filled.parsed_lines(), cluster));
+        if !Needs::Rehearsal.are_met_by(cluster) {
+            errors.extend(self.rehearsal_start().map(|number| FindingKind::NeedsRehearsal.at(number)));
+        }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
+    }
+
+    /// Returns the number of the first line that starts a tool for a rehearsal. In a transcript, that line may be prose
+    /// or a comment, because `check` asks for a `#` before a shell command.
+    fn rehearsal_start(&self) -> Option<usize> {
+        match &self.page {
+            Some(page) => page.rehearsal_start,
+            None => self
+                .layout
+                .lines
+                .iter()
+                .position(|line| markdown::starts_rehearsal(&line.saved))
+                .map(|index| index + 1),
+        }
     }
 
     /// Returns the paths in the file's `#! setup-file` directives, even if the file is invalid. `given` has the
@@ -228,11 +245,15 @@ fn first_forbidden_step<'s>(
         if parsed.source == Source::Hidden && !cluster.accepts_directives {
             return Some(FindingKind::NeedsTestCluster("a hidden line".to_owned()).at(number));
         }
+        let line = parsed.prompted().or(parsed.answer()).map_or(parsed.text.as_str(), |(_, typed)| typed);
+        if Directive::is_demand(line) && !Needs::Rehearsal.are_met_by(cluster) {
+            return Some(FindingKind::NeedsRehearsal.at(number));
+        }
         let directive = parsed.directive().filter(|directive| !directive.needs.are_met_by(cluster))?;
         let kind = match (directive.needs, directive.impact) {
             (Needs::Faults, Impact::Deletes) => FindingKind::NeedsTestCluster("a fault".to_owned()),
             (Needs::Faults, _) => FindingKind::FaultOnLastingCluster,
-            (Needs::Nothing | Needs::TestCluster, _) => {
+            (Needs::Nothing | Needs::TestCluster | Needs::Rehearsal, _) => {
                 let keyword = parsed.text.split_once("#!")?.1.split_whitespace().next()?;
                 FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
             }

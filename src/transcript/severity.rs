@@ -66,7 +66,8 @@ impl FindingKind {
             | Self::LineBreak(_)
             | Self::NoPassword
             | Self::NeedsTestCluster(_)
-            | Self::FaultOnLastingCluster => Severity::Error,
+            | Self::FaultOnLastingCluster
+            | Self::NeedsRehearsal => Severity::Error,
             Self::Unplayed { .. }
             | Self::MoreUnplayed(_)
             | Self::OtherPrompt { .. }

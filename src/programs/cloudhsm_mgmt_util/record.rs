@@ -15,7 +15,7 @@ use hsmd::faults::FaultSpec;
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use crate::programs::error::ProgramError;
-use crate::runner::{Action, CheckMode, Runner, code};
+use crate::runner::{Action, CheckMode, Directive, Runner, code};
 use crate::tools::Tool;
 use crate::transcript::check::{case, verdict};
 use crate::transcript::text_file::TextFile;
@@ -243,7 +243,11 @@ impl Recording<'_> {
                 self.script.name
             ));
         }
-        let head = [cluster, setup, hsms.arguments.directive(script)].into_iter().flatten();
+        // Without this line, `check --config` would replay the rehearsal for real.
+        let is_rehearsal = files::rehearsal::is_active() && hsms.kind().lifetime.outlives_run();
+        let demand = (is_rehearsal && !script.lines().any(Directive::is_demand))
+            .then(|| "#! options --rehearse".to_owned());
+        let head = [demand, cluster, setup, hsms.arguments.directive(script)].into_iter().flatten();
         let head = head.chain(self.directives.iter().map(|directive| format!("#! {directive}")));
         played.prepend(&head.map(|line| line + "\n").collect::<String>());
         Ok(played)

@@ -7,8 +7,9 @@ use super::RunnerError;
 use crate::hsms::{ClusterKind, Unused};
 use crate::tools::{Tool, redact_for_any_tool};
 use crate::ui::redact_complete_line;
+use table::DEMAND;
 
-pub(crate) use table::{Action, Impact, Needs};
+pub(crate) use table::{Action, Impact, Needs, REHEARSE};
 pub(super) use table::{FORMS, Form, Role};
 
 /// A parsed directive, with the facts that its row in the [`table`] gives.
@@ -40,9 +41,18 @@ pub(crate) fn directive(line: &str) -> Option<&str> {
 /// error, and digits at its end, as in `Sever1 dies`. The [`EVERYDAY_KEYWORDS`] never match.
 fn resembled_form(text: &str) -> Option<&'static Form> {
     let word = text.split_whitespace().next()?.to_ascii_lowercase();
+    if names_rehearsal(&word) {
+        return Some(&DEMAND);
+    }
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
     FORMS.iter().find(|form| !EVERYDAY_KEYWORDS.contains(&form.keyword()) && is_near(form.keyword()))
+}
+
+/// Returns whether a word is [`REHEARSE`], whatever its dashes, its letter case and any punctuation after it.
+fn names_rehearsal(word: &str) -> bool {
+    let name = word.trim_matches(|it: char| !it.is_alphabetic());
+    REHEARSE.iter().any(|option| option.trim_start_matches('-').eq_ignore_ascii_case(name))
 }
 
 /// Returns the role of a directive that cannot be obeyed, or `None` if its text is invalid and reads like a comment.
@@ -52,6 +62,7 @@ pub(super) fn role_of(text: &str) -> Option<Role> {
     let form = FORMS.iter().find(|form| form.keyword() == keyword).or_else(|| resembled_form(text))?;
     let argument = rest.split_whitespace().next().unwrap_or_default();
     let is_meant = Directive::parse(text).is_ok()
+        || names_rehearsal(keyword)
         || (form.role == Role::Session && keyword.eq_ignore_ascii_case(form.keyword()))
         || keyword.ends_with(|it: char| it.is_ascii_digit())
         || argument.starts_with(|it: char| it.is_ascii_digit() || it == '+' || it == '-')
@@ -85,6 +96,7 @@ impl Needs {
             Self::Nothing => true,
             Self::TestCluster => cluster.accepts_directives,
             Self::Faults => cluster.accepts_directives || files::rehearsal::is_active(),
+            Self::Rehearsal => !cluster.lifetime.outlives_run() || files::rehearsal::is_active(),
         }
     }
 }
@@ -112,6 +124,13 @@ impl<'a> Directive<'a> {
     /// Returns whether a line is `#! file`, the only directive that has output.
     pub(crate) fn is_file(line: &str) -> bool {
         matches!(Action::in_line(line), Some(Action::File(_)))
+    }
+
+    /// Returns whether a line is meant to demand a rehearsal, even if it is malformed.
+    pub(crate) fn is_demand(line: &str) -> bool {
+        directive(line).is_some_and(|text| {
+            role_of(text) == Some(Role::Session) && text.split_whitespace().any(names_rehearsal)
+        })
     }
 
     /// Returns the impact of a line, which is [`Impact::None`] unless the line is a valid directive.

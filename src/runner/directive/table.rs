@@ -23,6 +23,8 @@ pub(crate) enum Action<'a> {
     Sign(&'a str),
     Tool(Tool, Option<Site>),
     Help,
+    /// The directive only states what it needs.
+    None,
 }
 
 /// Where a directive is allowed.
@@ -33,6 +35,8 @@ pub(crate) enum Needs {
     TestCluster,
     /// Such a cluster, or the copies of a rehearsal.
     Faults,
+    /// A rehearsal, or a throw-away cluster.
+    Rehearsal,
 }
 
 /// What a directive means for the lines around it.
@@ -101,8 +105,13 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
         syntax: "options OPTION…, such as --timeout 2 --allow-unreachable",
         role: Role::Session,
         read: |text| {
-            let arguments = SessionArguments::parse(&words(non_empty(text)?))?;
-            row(Action::Options(arguments), Needs::Nothing, Impact::BeginsSession)
+            let (demands, options): (Vec<_>, Vec<_>) =
+                words(non_empty(text)?).into_iter().partition(|word| REHEARSE.contains(word));
+            let needs = if demands.is_empty() { Needs::Nothing } else { Needs::Rehearsal };
+            if options.is_empty() {
+                return row(Action::None, needs, Impact::None);
+            }
+            row(Action::Options(SessionArguments::parse(&options)?), needs, Impact::BeginsSession)
         },
     },
     Form {
@@ -162,6 +171,12 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
         read: |text| row(Action::Help, Needs::TestCluster, Impact::None).filter(|_| text.is_empty()),
     },
 ];
+
+/// The option by which a file demands a rehearsal, and its alias.
+pub(crate) const REHEARSE: [&str; 2] = ["--rehearse", "--dry-run"];
+
+/// The form that is meant by a line such as `#! rehearse`.
+pub(super) static DEMAND: Form = Form { syntax: "options --rehearse", role: Role::Session, read: |_| None };
 
 impl Form {
     pub(in crate::runner) fn keyword(&self) -> &'static str {

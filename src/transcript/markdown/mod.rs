@@ -34,6 +34,7 @@ mod lost_step;
 mod placeholders;
 mod prose;
 mod reader;
+mod rehearsal;
 mod run_block;
 mod run_line;
 mod shell_line;
@@ -62,6 +63,7 @@ pub(super) use directive::PageDirective;
 pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
+pub(super) use rehearsal::starts_rehearsal;
 
 /// What reading a page has found out, besides its lines and turns. A line's *number* counts from 1, and its *index*
 /// from 0.
@@ -85,6 +87,8 @@ pub(crate) struct Page {
     starts: Vec<(Tool, Option<String>)>,
     /// The words that `#! shell` has declared, each with the number of the first line that declares it.
     shell_words: HashMap<String, usize>,
+    /// The number of the first line that starts a tool for a rehearsal whose session is not skipped.
+    pub(super) rehearsal_start: Option<usize>,
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,

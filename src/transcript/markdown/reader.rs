@@ -56,6 +56,8 @@ pub(super) struct Reader {
     pub(super) last_command: Option<usize>,
     /// The index of the last skipped element that has a command.
     pub(super) last_skipped: Option<usize>,
+    /// The number of a skipped line that starts a rehearsal, until that rehearsal's session is skipped, too.
+    pub(super) skipped_rehearsal: Option<usize>,
     /// The index of the last line that has a directive in a comment.
     last_directive: Option<usize>,
     /// Whether any element of the page, above or below, has a command that is meant to run.
@@ -117,6 +119,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         is_skip_distant: false,
         last_command: None,
         last_skipped: None,
+        skipped_rehearsal: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
         is_in_session: false,
@@ -299,6 +302,7 @@ impl Reader {
 
     fn read_block(&mut self, block: &CodeBlock) {
         let (index, mode) = self.pending.take().unwrap_or((block.start, Mode::Session));
+        self.find_rehearsal(block);
         // A command in the line of the opening fence would not run.
         if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
             self.fail(block.start, error);

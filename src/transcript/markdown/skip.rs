@@ -28,6 +28,7 @@ impl Reader {
         }
         self.pending = None;
         self.leave_out_skipped(element.start());
+        self.skip_rehearsal(element);
         if has_command_to_skip(element) {
             self.last_skipped = Some(element.start());
         }
