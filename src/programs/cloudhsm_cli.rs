@@ -156,6 +156,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         carry_over: ui::CarryOver::default(),
         completion: CompletionData::default(),
         handover: None,
+        refusal: None,
     };
 
     let mut mode = arguments.mode;

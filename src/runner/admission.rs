@@ -1,8 +1,13 @@
 //! Decides whether a cluster allows a directive, and whether a script can go on without a directive that has failed.
 
+use std::rc::Rc;
+
 use super::directive::{Role, role_of};
-use super::{Action, Directive, Impact, Needs, OnError, Runner, RunnerError};
+use super::{
+    Action, Directive, DirectiveError, Impact, Needs, OnError, Runner, RunnerError, directive, help, setup,
+};
 use crate::hsms::ClustersError;
+use crate::ui::DirectiveSupport;
 
 impl Runner {
     /// Fails unless the directive is allowed on this cluster.
@@ -20,6 +25,34 @@ impl Runner {
             (Needs::Nothing | Needs::TestCluster | Needs::Faults, _) => {
                 Err(ClustersError::NotDevelopment.into())
             }
+        }
+    }
+
+    /// Returns the error with which a line that begins with `#!` is certain to end its script, without running it.
+    pub(crate) fn certain_failure(&self, line: &str, on_error: Option<OnError>) -> Option<DirectiveError> {
+        let text = directive(line)?;
+        let checked = Directive::parse(text).and_then(|directive| {
+            self.admit(&directive)?;
+            if let Action::Setup(command) = directive.action {
+                setup::validate(command).map(drop)
+            } else {
+                Ok(())
+            }
+        });
+        checked
+            .err()
+            .filter(|error| !self.passes_over(text, error, on_error))
+            .map(|error| DirectiveError::new(line, error))
+    }
+
+    /// Returns what a source of lines needs to know about the directives that this cluster allows. `servers` counts the
+    /// servers for Tab completion.
+    pub(crate) fn directive_support(&self, servers: impl Fn() -> usize + 'static) -> DirectiveSupport {
+        DirectiveSupport {
+            summary: help::summary(),
+            complete: Rc::new(move |text| help::complete(text, servers())),
+            accepts_all: self.clusters.kind.accepts_directives,
+            is_session_start: Directive::is_session_start,
         }
     }
 

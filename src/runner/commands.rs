@@ -56,7 +56,7 @@ pub(crate) fn run_commands(
     let mut status = SessionStatus::AllDone;
     let cause = loop {
         let Some(result) = read_and_run(session, guard) else { break EndCause::Input };
-        let outcome = result.outcome;
+        let CommandResult { outcome, hint_at_stop, .. } = result;
         let console = session.console();
         if outcome.is_failure() {
             console.notify(Event::Failed);
@@ -71,6 +71,9 @@ pub(crate) fn run_commands(
         status = status.max(command_status);
         if outcome.is_failure() && guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop {
             note_progress(console, Progress::stop_at_command);
+            if let Some(hint) = hint_at_stop {
+                console.hint(hint);
+            }
             break EndCause::Failure;
         }
         if flow.is_break() {

@@ -12,14 +12,12 @@ use std::sync::atomic::Ordering;
 use super::commands::Finished;
 use super::{
     Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Needs, Runner,
-    RunnerError, SessionOptions, SessionStatus, code, directive, help, run_commands,
+    RunnerError, SessionOptions, SessionStatus, code, directive, run_commands,
 };
 use crate::hsms::Site;
 use crate::tools::outcome::Effect;
 use crate::tools::{Session, Step, Tool};
-use crate::ui::{
-    self, Console, DirectiveLine, DirectiveSupport, Event, InputKind, MissingPassword, SessionRules,
-};
+use crate::ui::{self, Console, DirectiveLine, Event, InputKind, MissingPassword, SessionRules};
 
 /// The source of the commands, which determines how a failed directive is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,13 +201,10 @@ impl Piped {
             if self.own_tool == Tool::Cmu { MissingPassword::IsAsked } else { MissingPassword::Fails };
         let runner = Rc::downgrade(&self.runner);
         let servers = move || runner.upgrade().map_or(0, |it| it.clusters.injector_count());
-        let support = DirectiveSupport {
-            summary: help::summary(),
-            complete: Rc::new(move |text| help::complete(text, servers())),
-            accepts_all: self.runner.clusters.kind.accepts_directives,
-            is_session_start: Directive::is_session_start,
-        };
-        SessionRules { directives: Some(support), ..tool.session_rules(missing) }
+        SessionRules {
+            directives: Some(self.runner.directive_support(servers)),
+            ..tool.session_rules(missing)
+        }
     }
 
     fn close(&self, shell: &mut dyn Session, tool: Tool, status: SessionStatus) -> Ending {

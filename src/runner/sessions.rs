@@ -45,6 +45,8 @@ pub(crate) struct Program<'a> {
     pub(crate) completion: CompletionData,
     /// Set if a person continues the script's last session, as `--prompt` asks.
     pub(crate) handover: Option<Handover>,
+    /// The exit code, if the script must not run because a check has found errors in it.
+    pub(crate) refusal: Option<u8>,
 }
 
 impl Program<'_> {
@@ -70,7 +72,9 @@ impl Program<'_> {
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.
         let piped = Piped::new(own_tool, Rc::new(runner), driver);
-        let result =
+        let result = if let (Some(code), None) = (self.refusal, &self.handover) {
+            Ok(code)
+        } else {
             piped.run_sessions(&mut piped.attach(console.as_mut()), |console, runner, target, options| {
                 let (tool, _) = target;
                 setup.start(runner, target, console, options, |mut session| {
@@ -81,7 +85,8 @@ impl Program<'_> {
                         return Ok(piped.run_commands(session.shell(), tool));
                     };
 
-                    let result = match piped.run_script(session.shell(), tool) {
+                    let refused = self.refusal.map(|code| ScriptEnd::Open(Ok(code)));
+                    let result = match refused.unwrap_or_else(|| piped.run_script(session.shell(), tool)) {
                         ScriptEnd::Closed(ending) => return Ok(ending),
                         ScriptEnd::Open(result) => result.map_err(RunnerError::from),
                     };
@@ -91,7 +96,8 @@ impl Program<'_> {
                     });
                     result.map(Ending::Last)
                 })
-            });
+            })
+        };
 
         if let Some(progress) = console.progress().filter(|_| console.status().signal.is_none()) {
             progress.finish();

@@ -210,21 +210,12 @@ impl Runner {
         self.is_activated() && self.accounts.borrow().login.is_none()
     }
 
-    /// Runs one command, and leaves its session in `open` if the next command may share it. Answers to prompts, such as
-    /// `y`, and `quit` are ignored, so that an ordinary script can serve as a set-up.
+    /// Runs one command, and leaves its session in `open` if the next command may share it.
     fn run_command(&self, line: &str, open: &mut Option<SetupSession>) -> Result<(), RunnerError> {
         if self.environment.cancellation.is_raised() {
             return Err(RunnerError::Interrupted);
         }
-        if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
-            return Ok(());
-        }
-        let tool = Tool::intended(line).unwrap_or(Tool::Cmu);
-        tool.validate(line)
-            .map_err(|error| RunnerError::InvalidSetup(tool.name(), redact_for_any_tool(&error.message)))?;
-        if tool.intent(line) == Some(Intent::SelectServer) {
-            return Err(RunnerError::ServerMode);
-        }
+        let Some(tool) = validate(line)? else { return Ok(()) };
         let may_share = self.may_share_session(line);
         if !may_share {
             self.finish(open)?;
@@ -311,6 +302,22 @@ impl Accounts {
             }
             Effect::KeyCreated(_) => {}
         }
+    }
+}
+
+/// Returns the tool for a command of a set-up. Answers to prompts, such as `y`, and `quit` have none, and are ignored,
+/// so that an ordinary script can serve as a set-up.
+pub(super) fn validate(line: &str) -> Result<Option<Tool>, RunnerError> {
+    if ["y", "yes", "quit", "exit"].iter().any(|word| line.eq_ignore_ascii_case(word)) {
+        return Ok(None);
+    }
+    let tool = Tool::intended(line).unwrap_or(Tool::Cmu);
+    tool.validate(line)
+        .map_err(|error| RunnerError::InvalidSetup(tool.name(), redact_for_any_tool(&error.message)))?;
+    if tool.intent(line) == Some(Intent::SelectServer) {
+        Err(RunnerError::ServerMode)
+    } else {
+        Ok(Some(tool))
     }
 }
 

@@ -44,6 +44,8 @@ pub struct CommandResult {
     pub(crate) bearing: Bearing,
     /// The console's servers that have accepted the command's login, even if others have refused it.
     pub(crate) logged_in_on: Vec<usize>,
+    /// The hint to give if the command's failure stops the script.
+    pub(crate) hint_at_stop: Option<&'static str>,
 }
 
 /// The reason why a command failed. The message contains no password.
@@ -152,6 +154,7 @@ impl Default for CommandResult {
             unstable: Vec::new(),
             bearing: Bearing::default(),
             logged_in_on: Vec::new(),
+            hint_at_stop: None,
         }
     }
 }

@@ -92,18 +92,20 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     };
     rehearsal.as_mut().map(|rehearsal| rehearsal.begin_with(&runner.clusters.dials)).transpose()?;
 
+    let session_arguments = arguments.session_arguments();
     let program = Program {
         tool: Tool::Cmu,
         console,
         interrupt,
         driver: arguments.driver(),
         verbosity,
-        arguments: arguments.session_arguments(),
+        arguments: session_arguments,
         config: files.as_ref().and_then(ConfigFiles::only_path),
         script_directory,
         carry_over,
         completion,
         handover,
+        refusal: syntax_check::before_run::refusal(&arguments.script, session_arguments, &runner),
     };
 
     let code = program.run(runner, |session| {

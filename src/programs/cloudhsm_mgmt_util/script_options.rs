@@ -40,9 +40,26 @@ impl ScriptOptions {
 
     /// Opens all parts, so that a missing file is reported before any command has run.
     pub(super) fn open(&self) -> Result<Vec<Source>, ProgramError> {
+        Self::open_parts(self.0.iter())
+    }
+
+    /// Opens the parts once more, up to the first that can be read only once. On macOS, that holds for any descriptor.
+    pub(super) fn open_until_pipe(&self) -> Vec<Source> {
+        let can_be_read_twice = |part: &&Part| match part {
+            Part::Commands(_) => true,
+            Part::File(path) => {
+                path.is_file()
+                    && !path.starts_with("/dev/fd")
+                    && !files::is_standard_stream(&path.to_string_lossy())
+            }
+        };
+        Self::open_parts(self.0.iter().take_while(can_be_read_twice)).unwrap_or_default()
+    }
+
+    fn open_parts<'p>(parts: impl Iterator<Item = &'p Part>) -> Result<Vec<Source>, ProgramError> {
         let mut sources = Vec::new();
         let mut command_lines = 0;
-        for part in &self.0 {
+        for part in parts {
             match part {
                 Part::Commands(commands) => {
                     sources.push(Source::options(text_of(commands), command_lines));

@@ -252,6 +252,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         carry_over: ui::CarryOver::default(),
         completion,
         handover: None,
+        refusal: None,
     };
 
     // This runs when a session has started. If it returns an exit code, the session reads no commands.

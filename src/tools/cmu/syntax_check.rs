@@ -17,6 +17,8 @@ pub struct SyntaxCheck {
     pub(crate) script: Script<Box<dyn Read>, Sink>,
     pub(crate) caution: Caution,
     pub(crate) mode: Mode,
+    /// Whether the variables of `-env` are checked, too. That suits only a check whose script is about to run.
+    pub(crate) reads_variables: bool,
     /// The path after `-2fa` in the last command, until that command reaches its prompt for the signed file. If the
     /// command fails before that prompt, the script's next line may still be the answer.
     pub(super) unanswered_path: Option<String>,
@@ -34,7 +36,13 @@ pub(crate) enum Mode {
 
 impl SyntaxCheck {
     pub(crate) fn new(script: Script<Box<dyn Read>, Sink>) -> Self {
-        Self { script, caution: Caution::Asked, mode: Mode::Global, unanswered_path: None }
+        Self {
+            script,
+            caution: Caution::Asked,
+            mode: Mode::Global,
+            reads_variables: false,
+            unanswered_path: None,
+        }
     }
 
     /// Checks a command line, consumes the lines that answer its prompts, and reports an error as a real run would.

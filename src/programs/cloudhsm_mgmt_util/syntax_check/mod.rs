@@ -3,6 +3,7 @@
 //! The option takes scripts in place of the configuration files. But it can also be added to the command line of a real
 //! run, so each positional argument may be either a script or a configuration.
 
+pub(super) mod before_run;
 mod script;
 
 use std::io::Cursor;

@@ -133,14 +133,15 @@ impl Password {
     /// For `--syntax-check`, consumes the script's line that answers the prompt of
     /// [`read_existing`](Self::read_existing).
     pub(in crate::tools::cmu) fn check_existing(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        if matches!(self, Self::Prompted) {
-            scripted_password(check)?;
+        match self {
+            Self::Prompted => scripted_password(check).map(drop),
+            Self::Env(name) if check.reads_variables => variable(name).map(drop),
+            Self::Typed(_) | Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
         }
-        Ok(())
     }
 
     /// For `--syntax-check`, checks a new password that is written in the script, either in the command line or as the
-    /// answers to the two prompts. Passwords from other sources are not read.
+    /// answers to the two prompts. Files and descriptors are not read.
     pub(in crate::tools::cmu) fn check_new(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         match self {
             Self::Typed(secret) => check_written_password(check, secret, PasswordOrigin::Command),
@@ -151,6 +152,9 @@ impl Password {
                 (Some(secret), _) => check_written_password(check, &secret, PasswordOrigin::ScriptLine),
                 (None, _) => Ok(()),
             },
+            Self::Env(name) if check.reads_variables => {
+                check_written_password(check, &variable(name)?, PasswordOrigin::Elsewhere)
+            }
             Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
         }
     }
@@ -160,10 +164,7 @@ impl Password {
         match self {
             Self::Typed(secret) => Ok(secret),
             Self::Prompted => Err(PasswordError::Ended.into()),
-            Self::Env(name) => match env::var(&name) {
-                Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
-                Ok(_) | Err(_) => Err(PasswordError::Env(shown_variable(&name)).into()),
-            },
+            Self::Env(name) => variable(&name),
             // The console buffers standard input, so reading a password there would take an unpredictable line of the
             // script.
             Self::File(path)
@@ -226,6 +227,13 @@ fn is_misspelt_flag(word: &str) -> bool {
     let begins_with_flag =
         |alternative: &Argument| alternative.flag == Some(&first_part.replace(DASHES, "-"));
     is_like_prompted(first_part) || (has_space && PASSWORD.instead.iter().any(begins_with_flag))
+}
+
+fn variable(name: &str) -> Result<Secret, Stop> {
+    match env::var(name) {
+        Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
+        Ok(_) | Err(_) => Err(PasswordError::Env(shown_variable(name)).into()),
+    }
 }
 
 /// Calls `read` on a separate thread, because reading a pipe can block and must remain interruptible.

@@ -9,6 +9,7 @@ use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
+use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::{self, UserType};
@@ -32,6 +33,10 @@ key is also registered for quorum approvals.",
     permission: Some(Permission::of::<user::CreateUser>()),
     build: |args| Ok(Box::new(CreateUser(Credentials::parse(args)?))),
 };
+
+/// An expect script would take the word "password" for a prompt.
+const RUN_AGAIN: &str =
+    "To pass over users who exist, and leave their secrets as they are, add --on-refusal ignore";
 
 struct CreateUser(Credentials);
 
@@ -85,6 +90,14 @@ impl Action for CreateUser {
         };
         if session.tally.has_failed_only_by(Refusal::UserExists, &session.scope()) {
             session.result.bearing = Bearing::Nothing;
+        }
+        let user_exists = ServerError::Refused(Refusal::UserExists);
+        if session
+            .scope()
+            .into_iter()
+            .any(|number| session.tally.latest_failure(number) == Some(&user_exists))
+        {
+            session.result.hint_at_stop = Some(RUN_AGAIN);
         }
         result
     }
