@@ -145,6 +145,21 @@ impl Tool {
         }
     }
 
+    /// Returns the values by which a line selects keys, such as `7` in `deleteKey -k 7` and `0x7` in `key-reference=0x7`.
+    pub(crate) fn key_words(self, line: &str) -> Vec<&str> {
+        match self {
+            Self::Cmu => cmu::COMMANDS.key_words(line),
+            Self::Kmu => kmu::COMMANDS.key_words(line),
+            Self::Cli => line
+                .split("key-reference=")
+                .skip(1)
+                .filter_map(|it| {
+                    it.trim_start_matches(['"', '\'']).split(|it: char| !it.is_alphanumeric()).next()
+                })
+                .collect(),
+        }
+    }
+
     /// Returns the callbacks with which a console hides this tool's passwords, keeps its history, completes its
     /// commands, and hints at their arguments. No session of `cloudhsm-cli` fills `completion`.
     pub(crate) fn language(self, completion: &CompletionData) -> Language {

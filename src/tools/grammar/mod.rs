@@ -176,6 +176,17 @@ impl<A: ?Sized> Table<A> {
         is_unabbreviated && (arguments.trim_start() == HELP || (self.accepts(line) && !may_be_output))
     }
 
+    /// Returns the values of a line's arguments that take a key.
+    pub(crate) fn key_words<'l>(&self, line: &'l str) -> Vec<&'l str> {
+        let (word, arguments) = split(line).unwrap_or_default();
+        let Some(Ok(args)) =
+            self.get(word).map(|command| ParsedArgs::read(self.layout, command.arguments, arguments))
+        else {
+            return Vec::new();
+        };
+        args.values().filter(|(argument, _)| argument.kind == Kind::Handle).map(|(_, word)| word).collect()
+    }
+
     /// Returns the user IDs in a command's arguments.
     pub(crate) fn user_ids(&self, command: &Command<A>, arguments: &str) -> Vec<protocol::user::UserId> {
         let Ok(args) = ParsedArgs::read(self.layout, command.arguments, arguments) else { return Vec::new() };

@@ -6,6 +6,7 @@ use protocol::Secret;
 
 use super::diff::{OutputStarts, first_changed_command, first_difference, unified};
 use super::mask::Mask;
+use super::named_handles::NamedHandles;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
 use crate::hsms::Unused;
@@ -236,12 +237,18 @@ fn changes_with_wildcards(
     wildcards: &mut Wildcards,
     runner: &Runner,
 ) -> Vec<Change> {
+    let named = if runner.clusters.dev.is_none() { Some(NamedHandles::of(&log.entries)) } else { None };
     let mut all_changes = Vec::new();
-    for (entry, changes) in log.entries.iter().zip(compared) {
+    for (index, (entry, changes)) in log.entries.iter().zip(compared).enumerate() {
         if let Entry::Output(output) = entry
             && let Some(command) = output.command.and_then(|index| log.commands.get(index))
         {
-            wildcards.begin(&unstable(&command.result, runner));
+            // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles. But
+            // if a later line names such a handle, the replay must notice the difference before that line runs.
+            let hides_handles = named
+                .as_ref()
+                .is_some_and(|named| !command.result.new_keys().any(|handle| named.is_below(index, handle)));
+            wildcards.begin(&unstable(&command.result, hides_handles));
         }
         all_changes.extend(stabilized(changes, wildcards));
     }
@@ -275,11 +282,10 @@ fn ellipsis_explanation(log: &Log, compared: &[Vec<Change>]) -> Option<Finding> 
 }
 
 /// Returns the values in a command's output that may differ in the next run, and so need wildcards.
-fn unstable(result: &CommandResult, runner: &Runner) -> Vec<Unstable> {
+fn unstable(result: &CommandResult, hides_handles: bool) -> Vec<Unstable> {
     let mut unstable = result.unstable.clone();
-    // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles.
     // `cloudhsm-cli` prints a handle as a reference of 16 hex digits, and the older tools print it after a label.
-    if runner.clusters.dev.is_none() {
+    if hides_handles {
         for handle in result.new_keys() {
             unstable.push(Unstable::Random { name: "reference", text: format!("{:016x}", handle.0) });
             unstable.extend(["Key Handle", "key handle"].map(Unstable::Measured));
