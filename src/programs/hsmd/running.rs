@@ -19,10 +19,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// How long a store may be locked without a socket. A stopping HSM takes up to five seconds to finish its requests.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A daemon of an earlier release closes the connection without a response. So does a daemon that has just begun to
-/// stop, but its socket vanishes long before this many requests have been sent, which takes at least two seconds.
-const MAX_UNANSWERED: u32 = 200;
-
 /// The reason why an HSM can be neither started nor stopped.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ControlError {
@@ -32,12 +28,6 @@ pub(super) enum ControlError {
         .0.display()
     )]
     InOtherProgram(PathBuf),
-    #[error(
-        "{}: served by a process of an earlier release, which `hsmd start` and `hsmd stop` cannot control; end that \
-         process with Ctrl-C or kill",
-        .0.display()
-    )]
-    EarlierRelease(PathBuf),
     #[error(
         "{}: its store is locked by a process without a control socket, such as a waiting `hsmd zeroize`",
         .0.display()
@@ -51,7 +41,6 @@ pub(super) enum ControlError {
 /// waits for the result.
 pub(super) fn find_daemon(hsm: &Path) -> Result<Option<DaemonInfo>, ControlError> {
     let deadline = Instant::now() + LOCK_TIMEOUT;
-    let mut unanswered = 0;
     loop {
         match control::request::<Option<DaemonInfo>>(hsm, &ControlRequest::DescribeDaemon) {
             Ok(Some(Some(daemon))) => return Ok(Some(daemon)),
@@ -60,13 +49,9 @@ pub(super) fn find_daemon(hsm: &Path) -> Result<Option<DaemonInfo>, ControlError
             Ok(None) if Instant::now() > deadline => return Err(ControlError::Locked(hsm.to_owned())),
             Ok(None) => {}
             Err(error) if is_stopped_despite(&error, hsm) => return Ok(None),
-            Err(error) if error.kind() != io::ErrorKind::InvalidData => {
-                return Err(ControlError::Unreachable(hsm.to_owned(), error));
-            }
-            Err(_) if unanswered == MAX_UNANSWERED => {
-                return Err(ControlError::EarlierRelease(hsm.to_owned()));
-            }
-            Err(_) => unanswered += 1,
+            // A daemon that has just begun to stop closes the connection without a response.
+            Err(error) if error.kind() == io::ErrorKind::InvalidData && Instant::now() < deadline => {}
+            Err(error) => return Err(ControlError::Unreachable(hsm.to_owned(), error)),
         }
         thread::sleep(POLL_INTERVAL);
     }

@@ -9,7 +9,7 @@
 use protocol::key::KeyHandle;
 
 use super::pattern::{Bindings, names};
-use super::tolerance::advice;
+use super::repair_advice;
 use super::whole::{Change, removed_lines};
 use crate::runner::is_encoded;
 use crate::transcript::finding::FindingKind;
@@ -40,7 +40,7 @@ pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &
 pub(crate) fn is_promptless(line: &str, output: &Output, guess: Guess) -> bool {
     LineKind::of(line) == LineKind::Output
         && (lacks_prompt(line) || (guess == Guess::Broad && begins_command(line)))
-        && !advice::lists(&output.expected, line)
+        && !repair_advice::lists(&output.expected, line)
 }
 
 /// Returns whether a command has created keys, and a line about a handle has a number that is none of their handles.

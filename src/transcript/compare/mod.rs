@@ -15,6 +15,7 @@ mod numbered;
 pub(super) mod part;
 pub(super) mod pattern;
 pub(super) mod reason;
+mod repair_advice;
 pub(super) mod stop;
 pub(super) mod tolerance;
 pub(super) mod whole;

@@ -40,7 +40,7 @@ pub enum Strictness {
     /// Output must match byte for byte.
     Exact,
     /// Only words are compared, because terminals expand tabs, and editors remove trailing spaces and blank lines.
-    /// Banners and advice may be worded differently, and help is not compared.
+    /// Banners may be worded differently, and help is not compared.
     AsSaved,
 }
 

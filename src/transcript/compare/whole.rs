@@ -10,7 +10,6 @@ use similar::{Algorithm, DiffOp, capture_diff_slices_deadline};
 
 use super::part::{Part, SHORTHAND, Strictness, expected_parts, printed_parts, words};
 use super::pattern::Bindings;
-use super::tolerance::advice;
 use super::tolerance::random::with_joined_values;
 use crate::tools::outcome::Unstable;
 
@@ -113,16 +112,15 @@ impl Comparison {
     }
 
     /// Returns the printed text, rewritten in the form of the expected text where the two mean the same. A random value
-    /// of several lines is joined into one line. Unless the comparison is exact, advice also gets the expected wording.
+    /// of several lines is joined into one line.
     pub(super) fn as_worded(&self, expected: &str, printed: &str, unstable: &[Unstable]) -> String {
         let printed = with_joined_values(expected, printed, unstable);
         match self.strictness {
-            Strictness::Exact => printed,
             // `cloudhsm-cli` wraps its usage to the width of the terminal, so only the words are compared.
             Strictness::AsSaved if printed.contains("\nUsage: ") && words(expected) == words(&printed) => {
                 expected.to_owned()
             }
-            Strictness::AsSaved => advice::reworded(expected, &printed),
+            Strictness::Exact | Strictness::AsSaved => printed,
         }
     }
 

@@ -285,11 +285,12 @@ fn usage_errors_and_invalid_files_have_their_own_exit_code() {
 }
 
 #[test]
-fn transcripts_of_earlier_releases_pass_while_their_outcome_holds() {
+fn transcripts_of_earlier_releases_can_be_updated_despite_the_commands_in_their_advice() {
     for name in ["590d861-runbook", "2e34779-server_dies", "91ca691-server_dies"] {
-        let path = format!("tests/earlier/{name}.transcript");
-        check(&["--dev", "2", &path]).with_code(0);
-        let saved = fs::read_to_string(path).unwrap();
+        let copy = Kept::new(&fs::read_to_string(format!("tests/earlier/{name}.transcript")).unwrap());
+        check(&["--dev", "2", "--update", copy.path()]).with_code(0);
+        check(&["--dev", "2", copy.path()]).with_code(0);
+        let saved = fs::read_to_string(copy.path()).unwrap();
         for outcome in ["To repair server 1", "may have been done on server 1"]
             .into_iter()
             .filter(|outcome| saved.contains(outcome))

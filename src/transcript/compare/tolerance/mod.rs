@@ -14,7 +14,6 @@
 //! | spacing, and the caution banner's wording | any file | `part::printed_parts` |
 //! | blank lines, and notices from standard error or about a paste | any file | `Part::is_optional`, `Part::is_notice` |
 //! | the firmware's release number | any file | [`release::without_release`] |
-//! | the wording of repair advice | any file | [`advice::reworded`] |
 //! | any text of help | any file | `Evaluation::omits_help` |
 //! | the width of a usage error of `cloudhsm-cli` | any file | `Comparison::as_worded` |
 //! | the hints that this run would give a person | any file | [`hints::blanked`] |
@@ -36,7 +35,6 @@
 //! | any order of the handles of `findKey` and `findAllKeys` | a page | [`handles::in_shown_order`] |
 
 pub(crate) mod addresses;
-pub(crate) mod advice;
 pub(super) mod handles;
 pub(super) mod hints;
 pub(super) mod key_lengths;
