@@ -109,12 +109,12 @@ impl Runner {
         if directive.impact == Impact::BeginsSession && self.tool.get().is_some() {
             return Err(RunnerError::InSession);
         }
-        self.obey(&directive).map(drop)
+        self.carry_out(&directive).map(drop)
     }
 
     /// Carries out a directive, apart from starting the session that it may ask for. Returns what a person should be
     /// told about it.
-    fn obey(&self, directive: &Directive<'_>) -> Result<Option<String>, RunnerError> {
+    fn carry_out(&self, directive: &Directive<'_>) -> Result<Option<String>, RunnerError> {
         self.admit(directive)?;
         match &directive.action {
             Action::Fault(fault) => {

@@ -288,7 +288,7 @@ impl Piped {
 
         let directive = Directive::parse(text)?;
         let options_before = self.runner.arguments();
-        if let Some(note) = self.runner.obey(&directive)?.filter(|_| self.driver == Driver::Person) {
+        if let Some(note) = self.runner.carry_out(&directive)?.filter(|_| self.driver == Driver::Person) {
             ui::report(note.trim_end());
         }
 

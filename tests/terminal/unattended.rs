@@ -31,3 +31,23 @@ fn a_deletion_runs_only_if_it_was_entered_after_the_failure_had_appeared() {
         session.wait_for_end();
     }
 }
+
+#[test]
+fn a_directive_that_is_not_applied_holds_back_what_relies_on_it() {
+    let cluster = Cluster::populated(2);
+    let mut session = Session::start(&cluster.console(), "xterm");
+    session.wait_for(PROMPT);
+    session.send(&format!("loginHSM CO admin {PASSWORD}\r#! server 1 is down\rdeleteUser CU bob\r"));
+    session.wait_for("deleteUser failed: not run, because `#! server 1 is down` has failed");
+    session.wait_for(PROMPT);
+
+    // An expect script waits for each prompt, but does not read the warning.
+    session.send("#! options --rehearse\r");
+    session.wait_for("this run would be real");
+    session.wait_for(PROMPT);
+    for _ in 0..2 {
+        session.send("deleteUser CU bob\r");
+        session.wait_for("deleteUser failed: not run, because a rehearsal was demanded");
+        session.wait_for(PROMPT);
+    }
+}

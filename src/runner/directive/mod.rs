@@ -55,7 +55,7 @@ fn names_rehearsal(word: &str) -> bool {
     REHEARSE.iter().any(|option| option.trim_start_matches('-').eq_ignore_ascii_case(name))
 }
 
-/// Returns the role of a directive that cannot be obeyed, or `None` if its text is invalid and reads like a comment.
+/// Returns the role of a directive that cannot be applied, or `None` if its text is invalid and reads like a comment.
 /// `server 1 is dwon` and `tool kmu` are meant as directives, whereas `server names follow` and `too slow` are not.
 pub(super) fn role_of(text: &str) -> Option<Role> {
     let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));

@@ -43,26 +43,26 @@ pub(crate) enum Needs {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Impact {
     None,
-    /// It can take effect only when a session starts, so it ends the current one.
+    /// The directive can take effect only when a session starts, so it ends the current one.
     BeginsSession,
-    /// It makes an HSM fail.
+    /// The directive makes an HSM fail.
     Breaks,
-    /// Its effect depends on the keys and users that exist.
+    /// The directive's effect depends on the keys and users that exist.
     Prepares,
-    /// It deletes a key or a user.
+    /// The directive deletes a key or a user.
     Deletes,
 }
 
 /// What a directive is to its script. That decides whether the script can go on without it on a lasting cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::runner) enum Role {
-    /// It only describes a test's fixture, which a real cluster has already, so it is passed over.
+    /// The directive only describes a test's fixture, which a real cluster has already, so it is passed over.
     Fixture,
-    /// The lines below it expect a failure, so it is passed over only under `--on-error continue`.
+    /// The lines below the directive expect a failure, so it is passed over only under `--on-error continue`.
     Fault,
-    /// The lines below it rely on it.
+    /// The lines below the directive rely on it.
     Step,
-    /// It says how the lines below it run, so a line with its exact keyword is never taken for a comment.
+    /// The directive says how the lines below it run, so a line with its exact keyword is never taken for a comment.
     Session,
 }
 

@@ -169,10 +169,12 @@ fn every_tool_supports_every_directive_however_its_cluster_was_started() {
 }
 
 #[test]
-fn the_hsms_of_a_configuration_ignore_directives() {
+fn the_hsms_of_a_configuration_refuse_faults() {
     let cluster = Cluster::activated(2);
     let _daemon = cluster.run();
-    let output = cluster.play("#! server 1 lacks AU app_user\nlistUsers\n").with_code(0);
+    let script = "#! server 1 lacks AU app_user\nlistUsers\n";
+    cluster.play(script).with_code(2);
+    let output = cluster.play(&format!("#! options --on-error continue\n{script}")).with_code(0);
     assert!(output.stderr.contains("warning: ignored #! server 1 lacks AU app_user"), "{}", output.stderr);
     assert_eq!(listed_users(&output.stdout), [["1 CO admin", "2 AU app_user"]; 2]);
 }

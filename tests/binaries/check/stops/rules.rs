@@ -69,7 +69,7 @@ fn only_deletions_at_an_unanswered_prompt_wait_and_only_a_stop_drops_them() {
     named.write("notes", "the content\n");
     let others = format!("#! setup {LOGIN}#! setup createUser CU amy -env PW\n{LACKS}#! file notes\n");
     named.write("script", &format!("{UNCONFIRMED}{others}"));
-    assert_has(&named.run(&format!("{CONSOLE} -f script")).with_code(1).stderr, "the content");
+    assert_has(&named.run(&format!("{CONSOLE} --on-error stop < script")).with_code(1).stderr, "the content");
     assert!(named.has_user("amy") && named.has_user("bob"));
 
     // Piped input goes on after a failure, and deletes there only on request.
@@ -128,8 +128,13 @@ fn a_command_below_quit_holds_back_the_deletions_of_later_sessions() {
     let log = named.run(&format!("{RECORD} script")).with_code(1).stderr;
     assert_has(&log, "script:6: deleteKey failed: not run, because script:3 was not run");
 
-    // If the file has no further session, `quit` only ends that file.
     named.write("script", "quit\nfindAllKeys 0 0 saved\n");
+    assert_has(
+        &named.run(&format!("{CONSOLE} -f script -f later")).with_code(1).stderr,
+        "script:2 was not run",
+    );
+
+    named.write("script", "quit\n# findAllKeys 0 0 saved\n");
     named.run(&format!("{CONSOLE} -f script -f later")).with_code(0);
     assert!(!named.has_key("6"));
 }

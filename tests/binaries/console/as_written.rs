@@ -1,0 +1,222 @@
+//! On a lasting cluster, a script runs as it is written, or stops.
+
+use testutils::test_keys::rsa_key;
+
+use super::lasting::{ALICE, DELETE_BOB, FILE, Lasting, OFFICER, PIPE, RECORD, assert_logged};
+
+const CHECK: &str = "cloudhsm_mgmt_util check --config cluster --yes";
+const DEMAND: &str = "#! options --rehearse\n";
+const SESSION: &str = "aws-cloudhsm>loginHSM CO admin -env PW\n…\naws-cloudhsm>deleteUser CU bob\n…\n";
+
+#[test]
+fn a_directive_that_cannot_be_applied_ends_the_script() {
+    let lasting = Lasting::new();
+    for (directive, named) in [
+        ("server 1 is down", "--rehearse"),
+        ("server 1 is dwon", "the form is"),
+        ("Sever1 is down", "the form is"),
+        ("clock +1 day", "--rehearse"),
+        ("options --tiemout 2", "the form is"),
+        ("options on error stop", "the form is"),
+        ("option --yes", "the form is"),
+        ("tool kmu", "the form is"),
+        ("tol key_mgmt_util", "the form is"),
+        ("sign --officer carol token", "needs a test cluster"),
+    ] {
+        for way in [PIPE.to_owned(), FILE.to_owned(), "key_mgmt_util cluster scriptfile script".to_owned()] {
+            let ended =
+                lasting.play(&way, &format!("#! {directive}\n#! tool cloudhsm_mgmt_util\n{DELETE_BOB}"));
+            assert_logged(&ended.with_code(2), named);
+        }
+    }
+    assert!(!lasting.has_deleted_bob());
+}
+
+#[test]
+fn fixtures_and_comments_are_passed_over_and_a_fault_on_request() {
+    let lasting = Lasting::new();
+    let passed = "#!/bin/sh\n#! cluster 5\n#! setup createUser CU x password1\n#! clone 1\n#! clone it first\n\
+        #! next key 9\n#! note well\n#! server names follow\n#! too slow\n#! sign off first\n#! rehearsed in May\n";
+    for way in [PIPE, FILE] {
+        lasting.play(way, &format!("{passed}{DELETE_BOB}")).with_code(0);
+        assert!(lasting.has_deleted_bob());
+    }
+
+    let fault = format!("#! server 1 is down\n{DELETE_BOB}");
+    lasting.play(&format!("{FILE} --on-error continue"), &fault).with_code(0);
+    assert!(lasting.has_deleted_bob());
+    lasting.play(FILE, &format!("#! options --on-error continue\n{fault}")).with_code(0);
+    assert!(lasting.has_deleted_bob());
+    lasting.play(&format!("{PIPE} --on-error continue"), &format!("#! tool kmu\n{DELETE_BOB}")).with_code(2);
+    assert_logged(&lasting.play(&format!("{FILE} --rehearse"), &fault), "No user and no key would change");
+    assert!(!lasting.has_deleted_bob());
+}
+
+#[test]
+fn a_script_signs_with_a_key_file_but_a_page_does_not_do_so_unseen() {
+    let lasting = Lasting::new();
+    lasting.write("admin.key", &rsa_key("admin"));
+    lasting.write("token", "a registration");
+    let sign = "#! sign --key admin.key --public-key admin.pub token";
+    let register = "registerQuorumPubKey CO admin token token.sig admin.pub";
+
+    for way in [FILE, RECORD] {
+        let ended = lasting.play(way, &format!("{OFFICER}{sign}\n{register}\n")).with_code(0);
+        assert!(ended.stdout.contains("registerQuorumPubKey success on server 1"), "{}", ended.stdout);
+    }
+
+    lasting.write("page.md", &format!("<!-- {sign} -->\n\n```\naws-cloudhsm>listUsers\n…\n```\n"));
+    assert_logged(
+        &lasting.run(&format!("{CHECK} page.md")).with_code(2),
+        "a hidden line needs a test cluster",
+    );
+}
+
+#[test]
+fn a_script_that_demands_a_rehearsal_runs_only_where_nothing_lasts() {
+    let lasting = Lasting::new();
+    let continuing = format!("{PIPE} --on-error continue");
+    let named = format!("CLOUDHSM_CLUSTER_DIR=cluster {PIPE}");
+    for demand in [
+        "#! options --rehearse",
+        "#! options --yes --dry-run",
+        "#! rehearse",
+        "#!Dry-run",
+        "#! options rehearse",
+    ] {
+        for way in [FILE, PIPE, RECORD, &continuing, &named] {
+            lasting.play(way, &format!("{demand}\n{DELETE_BOB}")).with_code(2);
+        }
+    }
+    lasting
+        .play("cloudhsm_mgmt_util --dev 1 --dev-dir kept -f script", &format!("{DEMAND}listUsers\n"))
+        .with_code(2);
+
+    // The directive starts no new session, so the login above it stays.
+    let script = format!("{OFFICER}{DEMAND}deleteUser CU bob\n");
+    for _ in 0..2 {
+        assert_logged(&lasting.play(&format!("{FILE} --rehearse"), &script).with_code(0), "DELETE  user bob");
+    }
+    let setup = "#! setup createUser CU bob password1\n";
+    lasting
+        .play("PW=password1 cloudhsm_mgmt_util --dev 1 -f script", &format!("{setup}{script}"))
+        .with_code(0);
+    assert!(!lasting.has_deleted_bob());
+}
+
+#[test]
+fn the_recording_of_a_rehearsal_is_replayed_only_as_one() {
+    let lasting = Lasting::new();
+    lasting.play(&format!("{RECORD} --rehearse > a.transcript"), DELETE_BOB).with_code(0);
+
+    for options in ["", "--update", "--on-error continue"] {
+        let refused = lasting.run(&format!("{CHECK} {options} a.transcript")).with_code(2);
+        assert_logged(&refused, "pass --rehearse");
+    }
+    for _ in 0..2 {
+        lasting.run(&format!("{CHECK} --rehearse a.transcript")).with_code(0);
+    }
+    assert!(!lasting.has_deleted_bob());
+}
+
+#[test]
+fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
+    let lasting = Lasting::new();
+    let block = |lines: &str| format!("```console\n{lines}```\n\n");
+    let skip = "<!-- #! skip -->\n";
+    let start = "$ cloudhsm_mgmt_util cluster --rehearse\n";
+    let transcript = lasting.play(&format!("{RECORD} --rehearse"), DELETE_BOB).stdout.replace(DEMAND, "");
+
+    for (name, text) in [
+        ("a.md", block(&format!("{start}{SESSION}"))),
+        ("a.md", block("$ sudo /opt/bin/cloudhsm_mgmt_util \\\n  --dry-run cluster\n") + &block(SESSION)),
+        ("a.md", block("$ hsmd exec --rehearse cluster -- bash\n") + &block(SESSION)),
+        ("a.md", format!("{skip}{}{}", block(start), block(SESSION))),
+        (
+            "a.md",
+            format!(
+                "{}<!-- #! options --rehearse -->\n\n{}",
+                block(SESSION),
+                block("aws-cloudhsm>listUsers\n…\n")
+            ),
+        ),
+        ("a.transcript", format!("{start}{transcript}")),
+        ("a.transcript", format!("# {start}{transcript}")),
+        ("a.transcript", format!("{transcript}#! rehearse\naws-cloudhsm>quit\n")),
+    ] {
+        lasting.write(name, &text);
+        let refused = lasting.run(&format!("{CHECK} {name}")).with_code(2);
+        assert_logged(&refused, "pass --rehearse");
+        assert_logged(&refused, "#! skip");
+        assert!(!lasting.has_deleted_bob(), "{text}");
+    }
+
+    let rehearsal = block(&format!("{start}{SESSION}"));
+    lasting.write("a.md", &rehearsal);
+    lasting.run(&format!("{CHECK} --rehearse a.md")).with_code(0);
+    let mention = "First try `cloudhsm_mgmt_util cluster --rehearse`.\n\n";
+    lasting.write("a.md", &format!("{mention}{skip}{rehearsal}{}", block(SESSION)));
+    for _ in 0..2 {
+        lasting.run(&format!("{CHECK} a.md")).with_code(0);
+        assert!(lasting.has_deleted_bob());
+    }
+}
+
+#[test]
+fn quit_ends_a_script_that_is_being_recorded() {
+    let lasting = Lasting::new();
+    let second = format!("#! tool cloudhsm_mgmt_util\n{DELETE_BOB}");
+
+    let ended = lasting.play(RECORD, &format!("listUsers\nquit\n{second}")).with_code(1);
+    assert_logged(&ended, "line 3: warning: the session that begins here does not run");
+    assert!(!lasting.has_deleted_bob());
+
+    lasting.play(RECORD, &format!("listUsers\n{second}")).with_code(0);
+    assert!(lasting.has_deleted_bob());
+}
+
+#[test]
+fn a_command_below_exit_holds_back_the_deletions_of_later_files() {
+    let lasting = Lasting::new();
+    let export = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\nexit\n";
+    lasting.write("later", "deleteKey -k 6\n");
+    let files = format!("{FILE} -f later");
+
+    let ended = lasting.play(&files, &format!("{export}extractMaskedObject -o 6 -out saved\n")).with_code(1);
+    assert_logged(&ended, "later:1: deleteKey failed: not run, because script:4 was not run");
+
+    lasting.play(&files, &format!("{export}\n# The end.\n")).with_code(0);
+}
+
+#[test]
+fn a_later_option_excuses_no_earlier_failure() {
+    let lasting = Lasting::new();
+    let failure = format!("{ALICE}getKeyInfo 99\n");
+    let tolerant = "#! options --on-error continue\n";
+    for way in [PIPE.to_owned(), format!("{RECORD} --accept-failures")] {
+        lasting.play(&way, &format!("{failure}{tolerant}{DELETE_BOB}")).with_code(1);
+        assert!(!lasting.has_deleted_bob());
+
+        lasting.play(&way, &format!("{tolerant}{failure}{DELETE_BOB}"));
+        assert!(lasting.has_deleted_bob());
+    }
+}
+
+#[test]
+fn a_replay_does_not_delete_the_key_that_its_recording_has_made() {
+    let lasting = Lasting::new();
+    let generate = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\ngenSymKey -t 31 -s 32 -l new\n";
+    let has_key = |handle| lasting.play(FILE, &format!("{ALICE}getKeyInfo {handle}\n")).code == Some(0);
+
+    // No line names the key 7, although `-l 7` has its number, so the replay may get another handle.
+    lasting.play(&format!("{RECORD} > a.transcript"), &format!("{generate}findKey -l 7\n")).with_code(0);
+    lasting.run(&format!("{CHECK} a.transcript")).with_code(0);
+
+    // The rehearsal's new key is 9. So is the key that is made before the replay.
+    let recorded =
+        lasting.play(&format!("{RECORD} --rehearse"), &format!("{generate}deleteKey -k 9\n")).with_code(0);
+    lasting.write("b.transcript", &recorded.stdout.replace(DEMAND, ""));
+    lasting.0.generate_key("alice", "older");
+    lasting.run(&format!("{CHECK} b.transcript")).with_code(1);
+    assert!(has_key(9));
+}
