@@ -19,15 +19,6 @@ pub struct MissedMembers {
     pub are_disabled: bool,
 }
 
-/// Returns only the [`members`](MissedMembers::members) of [`MissedMembers::of_commit`].
-pub async fn missed_by_commit(
-    cluster: &mut Cluster,
-    config: &Config,
-    done: &[usize],
-) -> Vec<(usize, Member)> {
-    MissedMembers::of_commit(cluster, config, done).await.members
-}
-
 impl MissedMembers {
     /// Returns the members that have missed a change of users or settings, or the deletion of a key, because the
     /// configuration lacks them. Call this right after the commit, with the servers that have made the change. Their

@@ -89,7 +89,7 @@ pub use home::covers;
 pub use identity::MixedClustersError;
 pub use login::LoggedInUser;
 pub use members::{DiscoveryError, authenticated_members, authenticated_members_of, members};
-pub use missed::{MissedMembers, missed_by_commit};
+pub use missed::MissedMembers;
 pub use pending::PendingServers;
 pub use request::{PrepareError, PreparedRequest};
 pub use result::{ServerError, ServerResult};

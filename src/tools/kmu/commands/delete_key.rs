@@ -5,7 +5,7 @@ use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::sdk3::format_address;
-use client::cluster::missed_by_commit;
+use client::cluster::MissedMembers;
 use client::keys::{self, DeleteError};
 use protocol::Refusal;
 use protocol::key::{self, KeyHandle};
@@ -66,7 +66,8 @@ impl Action for DeleteKey {
 fn fail_if_members_were_missed(session: &mut Session<'_>, handle: KeyHandle, text: String) -> CommandOutput {
     let config = session.cluster.addresses();
     let nodes = session.node_numbers();
-    let missed = session.watched(async |cluster| missed_by_commit(cluster, &config, &nodes).await);
+    let missed =
+        session.watched(async |cluster| MissedMembers::of_commit(cluster, &config, &nodes).await).members;
     if missed.is_empty() {
         return Ok(text);
     }
