@@ -213,9 +213,11 @@ fn a_store_with_a_longer_but_different_history_is_not_taken_for_the_running_one(
 fn the_keys_of_an_hsm_without_its_master_key_are_rescued_as_the_manual_says() {
     let cluster = Cluster::activated(1);
     let other = Cluster::new(1);
-    beside(&cluster, "hsmd backup cluster FILE; cp -a cluster/hsm0/master.key saved").with_code(0);
     let daemon = cluster.run();
-    cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU dave davepass1\ny\n")).with_code(0);
+    let officer = format!("loginHSM CO admin {CO_PASSWORD}\n");
+    cluster.play(&format!("{officer}createUser CU leaver davepass1\ny\n")).with_code(0);
+    beside(&cluster, "hsmd backup cluster FILE; cp -a cluster/hsm0/master.key saved").with_code(0);
+    cluster.play(&format!("{officer}createUser CU dave davepass1\ny\ndeleteUser CU leaver\n")).with_code(0);
     let as_dave = "key_mgmt_util cluster singlecmd loginHSM -u CU -s dave -p davepass1";
     beside(&cluster, &format!("{as_dave} genSymKey -t 31 -s 32 -l later")).with_code(0);
 
@@ -235,7 +237,12 @@ fn the_keys_of_an_hsm_without_its_master_key_are_rescued_as_the_manual_says() {
         .replace("DIR", "--yes cluster")
         .replace("-hpswd", CO_PASSWORD)
         .replace("FILE", &format!("FILE --net {net}.0 --port {port}"));
-    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT\n{steps}")).with_code(0);
+    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT\n{steps}")).with_code(4);
+    assert!(!cluster.scratch_file("RESCUED").exists(), "the backup would bring the leaver back");
+    let deletion = format!("cloudhsm_mgmt_util rescue -c '{}' -c 'deleteUser CU leaver'", officer.trim_end());
+    let (_, last) = steps.split_once("hsmd start rescue").unwrap();
+    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT; hsmd start rescue; {deletion}{last}"))
+        .with_code(0);
     daemon.kill();
 
     beside(&cluster, "mv cluster old; hsmd restore cluster RESCUED; hsmd start cluster").with_code(0);
