@@ -48,15 +48,18 @@ pub(super) fn in_prose(line: &str) -> Option<FindingKind> {
     if rest.is_empty() || rest.starts_with('(') {
         return step_at_start(span, Place::Prose);
     }
-    let is_prompt = command(span).is_some_and(|(_, typed)| typed.trim().is_empty());
-    (is_prompt && resembles_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
+    (is_bare_prompt(span) && resembles_command(&rest.replace('`', ""))).then_some(FindingKind::OutsideCode)
+}
+
+fn is_bare_prompt(text: &str) -> bool {
+    command(text).is_some_and(|(_, typed)| typed.trim().is_empty())
 }
 
 /// Judges a line of prose that has this error. Sentences and menus can begin like a prompt, so the error stays only if
 /// a whole valid command follows. `Command:` is so common in prose that it never gets the error.
 ///
-/// Any other line gets a warning if it has a directive, or if a command follows its prompt. A line that begins with
-/// inline code gets no warning, so that an author can mark it as prose.
+/// Any other line gets a warning if it has a directive, or if a command follows its prompt. It gets none if
+/// inline code holds both, so that an author can mark it as prose.
 pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Option<FindingKind> {
     let line = without_markers(line);
     let is_whole = |text: &str| {
@@ -67,18 +70,20 @@ pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Option<
             tool => [tool, Tool::Cmu].into_iter().any(|tool| accepts_with_samples(tool, typed)),
         }
     };
-    if is_whole(&line.replace('`', "")) || leading_code(line).is_some_and(|(span, _)| is_whole(span)) {
+    let plain = line.replace('`', "");
+    if is_whole(&plain) || leading_code(line).is_some_and(|(span, _)| is_whole(span)) {
         return Some(error);
     }
 
     let typed = if let FindingKind::MisspeltPrompt { written, .. } = &error {
-        line.strip_prefix(written)
+        plain.strip_prefix(written)
     } else {
-        command(line).map(|(_, typed)| typed)
+        command(&plain).map(|(_, typed)| typed)
     };
     // A line without a prompt has its error because it is a directive.
     let is_like_step = typed.is_none_or(|typed| resembles_command(typed.trim_start_matches(['>', ' '])));
-    (is_like_step && leading_code(line).is_none()).then_some(FindingKind::LikeStep)
+    let is_marked = leading_code(line).is_some_and(|(span, _)| !is_bare_prompt(span));
+    (is_like_step && !is_marked).then_some(FindingKind::LikeStep)
 }
 
 /// Splits a line into the inline code with which it begins, and the rest.
@@ -109,8 +114,8 @@ fn resembles_command(text: &str) -> bool {
     if is_unusual {
         return Tool::intended(text).is_some();
     }
-    named_tool(text)
-        .is_some_and(|tool| tool.accepts(text.trim_end().trim_end_matches('.')) || words.any(is_argument))
+    let without_remark = text.split(" (").next().unwrap_or_default().trim_end().trim_end_matches('.');
+    named_tool(text).is_some_and(|tool| tool.accepts(without_remark) || words.any(is_argument))
 }
 
 /// Returns the error for a line that begins with a prompt, perhaps misspelt, and goes on like a command. After

@@ -31,6 +31,7 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
         ("Command: findKey", 2, true),
         ("aws-cloudhsm> deleteUser", 2, true),
         ("#! server 1 is down", 2, true),
+        ("aws-cloudhsm > user list (as admin)", 2, true),
         ("aws-cloudhsm> deleteUser CU bob", 2, false),
         ("aws-cloudhsm> deleteUser <type> <user name>", 2, false),
         ("* `aws-cloudhsm > user delete --username <name> --role <role>`", 2, false),
@@ -46,6 +47,17 @@ fn only_a_prompt_with_a_whole_command_is_an_error_in_prose() {
             assert_has(&report, "backticks to make it prose");
             Page::with(&format!("{GOOD}`{text}`")).report(&[], 0);
         }
+    }
+}
+
+#[test]
+fn backticks_around_only_a_part_of_a_step_do_not_make_it_prose() {
+    for text in [
+        "aws-cloudhsm> `deleteUser CU bob` (on every server)",
+        "`aws-cloudhsm>` deleteUser CU bob (on every server)",
+        "`Command:` deleteKey -k 6",
+    ] {
+        assert_has(&Page::with(&format!("{GOOD}{text}")).report(&[], 2), "this line looks like a step");
     }
 }
 
