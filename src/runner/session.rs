@@ -244,6 +244,7 @@ impl Sites {
                 let minimum_nodes = arguments.minimum_nodes.unwrap_or(1);
                 let mut session =
                     kmu::Session::new(console, cluster, minimum_nodes, interrupt.clone(), runtime);
+                session.config.clone_from(&self.environment.entries);
                 session.build = arguments.kmu_build.unwrap_or_default();
                 ToolSession::Kmu(Box::new(session))
             }

@@ -225,7 +225,7 @@ fn with_value(text: &str, key: &str, position: usize, new: &str) -> String {
     for (line, ending) in files::lines_with_endings(text) {
         match split_at_value(line, key) {
             Some([before, _, after]) if positions.next() == Some(position) => {
-                updated.extend([before, new, after])
+                updated.extend([before, new, after]);
             }
             Some(_) | None => updated.push_str(line),
         }

@@ -374,6 +374,7 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
     };
     let mut runner = Runner::configured(&path, dials);
     runner.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
+    runner.environment.entries = console_config.as_ref().map(|(_, config)| config.clone());
     Ok(Target { runner, minimum_nodes, console_config })
 }
 

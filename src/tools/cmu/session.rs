@@ -27,7 +27,6 @@ use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
 };
 use client::interrupt::Interrupt;
-use files::config::Config;
 use protocol::user::UserType;
 use protocol::{Operation, Secret};
 
@@ -101,8 +100,6 @@ pub struct Session<'a> {
     pub(super) remark: Option<String>,
     /// The command in progress, if any.
     pub(super) running: Option<RunningCommand>,
-    /// The entries of the configuration files, including the disabled ones. `None` if the servers come from elsewhere.
-    pub(crate) config: Option<Config>,
     /// Whether the cluster may have real users and keys.
     pub(crate) is_lasting: bool,
     /// The servers' user lists, which consecutive `syncKey` commands reuse.
@@ -154,7 +151,6 @@ impl<'a> Session<'a> {
             tokens: Vec::new(),
             remark: None,
             running: None,
-            config: None,
             is_lasting: false,
             recent_users: RecentUsers::default(),
             replication_notes: ReplicationNotes::default(),

@@ -15,8 +15,9 @@ use crate::tools::grammar::CompletionData;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::ui::waiting::watched;
 use crate::ui::{Console, Input, InputKind, Message, Verbosity, without_log};
-use client::cluster::{Cluster, Dial, Owner, authenticated_users};
+use client::cluster::{Cluster, Dial, MissedMembers, Owner, authenticated_users};
 use client::interrupt::Interrupt;
+use files::config::Config;
 use files::{AccessLog, Protection};
 use protocol::user::UserId;
 use wire::Limits;
@@ -28,6 +29,8 @@ pub struct SessionCore<'a> {
     pub console: &'a mut dyn Console,
     /// The configured HSMs.
     pub cluster: Cluster,
+    /// The entries of the configuration files, including the disabled ones. `None` if the servers come from elsewhere.
+    pub(crate) config: Option<Config>,
     /// Ctrl-C raises this interrupt, to end a wait for the HSMs.
     pub interrupt: Interrupt,
     /// The log of commands for `translate`.
@@ -57,6 +60,7 @@ impl<'a> SessionCore<'a> {
         Self {
             console,
             cluster,
+            config: None,
             interrupt,
             log: CommandLog::default(),
             result: CommandResult::default(),
@@ -67,6 +71,12 @@ impl<'a> SessionCore<'a> {
             runtime,
             name,
         }
+    }
+
+    /// Returns the members that have missed the change which the servers `done` have just made.
+    pub(crate) fn missed_members(&mut self, done: &[usize]) -> MissedMembers {
+        let config = self.config.clone().unwrap_or_else(|| self.cluster.addresses());
+        self.watched(async |cluster| MissedMembers::of_commit(cluster, &config, done).await)
     }
 
     /// Makes this session supply `known`, the data that Tab completes from, with its servers and keys.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers, listed_users};
+use testutils::cluster::{CO_PASSWORD, Cluster, PASSWORD, edit_servers, listed_users};
 use testutils::environment::clean_command;
 use testutils::needs;
 use testutils::process::{
@@ -101,6 +101,17 @@ fn a_disabled_server_is_not_reported() {
     let _daemon = cluster.run();
     edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
     assert_eq!(cluster.play("quit\n").with_code(0).stderr, "");
+}
+
+#[test]
+fn a_key_is_deleted_without_a_disabled_server() {
+    let cluster = Cluster::populated(2);
+    cluster.generate_key("alice", "second");
+    edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
+    for label in ["first", "second"] {
+        let lines = format!("loginHSM -u CU -s alice -p {PASSWORD}\ndeleteKey -k {label}\n");
+        run(&mut kmu(&[&cluster.config()]), &lines).with_code(0);
+    }
 }
 
 #[test]

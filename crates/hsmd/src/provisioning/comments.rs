@@ -20,8 +20,6 @@ pub(super) fn keep_copy_unless_plain(path: &Path) -> Result<(), WriteError> {
         None => "no copy can be made beside it".to_owned(),
     };
     let path = path.display();
-    files::report_warning(&format!(
-        "warning: {path} is rewritten as plain JSON, without comments; {outcome}"
-    ));
+    files::report_warning(&format!("{path} is rewritten as plain JSON, without comments; {outcome}"));
     Ok(())
 }

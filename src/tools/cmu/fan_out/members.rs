@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::tools::cmu::Session;
 use crate::tools::sdk3::format_address;
-use client::cluster::{MissedMembers, UnlistedMembers, all_unlisted};
+use client::cluster::{UnlistedMembers, all_unlisted};
 use files::config::Config;
 use protocol::device::Member;
 
@@ -29,8 +29,7 @@ pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, do
         return;
     }
 
-    let config = session.config.clone().unwrap_or_else(|| session.cluster.addresses());
-    let missed = session.wait(async |cluster, _| MissedMembers::of_commit(cluster, &config, done).await);
+    let missed = session.missed_members(done);
     for (source, member) in &missed.members {
         let address = format_address(&member.hostname, member.port);
         let fact = format!("{command} was not done on {address}, which is in the cluster of server {source}");

@@ -5,7 +5,6 @@ use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::sdk3::format_address;
-use client::cluster::MissedMembers;
 use client::keys::{self, DeleteError};
 use protocol::Refusal;
 use protocol::key::{self, KeyHandle};
@@ -62,17 +61,22 @@ impl Action for DeleteKey {
     }
 }
 
-/// Fails if the cluster has members that the configuration lacks. They serve the key until they next replicate.
+/// Fails if the cluster has members that the configuration lacks. They serve the key until they next replicate. A
+/// disabled entry leaves a member out on purpose.
 fn fail_if_members_were_missed(session: &mut Session<'_>, handle: KeyHandle, text: String) -> CommandOutput {
-    let config = session.cluster.addresses();
     let nodes = session.node_numbers();
-    let missed =
-        session.watched(async |cluster| MissedMembers::of_commit(cluster, &config, &nodes).await).members;
-    if missed.is_empty() {
+    let missed = session.missed_members(&nodes);
+    if missed.members.is_empty() {
         return Ok(text);
     }
-    let addresses =
-        Vec::from_iter(missed.iter().map(|(_, member)| format_address(&member.hostname, member.port)));
+    let addresses = Vec::from_iter(
+        missed.members.iter().map(|(_, member)| format_address(&member.hostname, member.port)),
+    );
+    if missed.are_disabled {
+        let members = addresses.join(", ");
+        session.console.warn(&format!("key {handle} stays on {members} until replication deletes it there"));
+        return Ok(text);
+    }
     session.print(&text);
     session.console.hint(
         "If those HSMs have the key, they keep it until they replicate, or until deleteKey runs with a configuration that lists them.",
