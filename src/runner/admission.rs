@@ -5,6 +5,7 @@ use std::rc::Rc;
 use super::directive::{Role, role_of};
 use super::{
     Action, Directive, DirectiveError, Impact, Needs, OnError, Runner, RunnerError, directive, help, setup,
+    sign,
 };
 use crate::hsms::ClustersError;
 use crate::ui::DirectiveSupport;
@@ -33,10 +34,10 @@ impl Runner {
         let text = directive(line)?;
         let checked = Directive::parse(text).and_then(|directive| {
             self.admit(&directive)?;
-            if let Action::Setup(command) = directive.action {
-                setup::validate(command).map(drop)
-            } else {
-                Ok(())
+            match directive.action {
+                Action::Setup(command) => setup::validate(command).map(drop),
+                Action::Sign(line) => sign::validate(line),
+                _ => Ok(()),
             }
         });
         checked
@@ -59,13 +60,13 @@ impl Runner {
     /// Returns whether a script goes on, with a warning, after the directive with this text has failed.
     pub(super) fn passes_over(&self, text: &str, error: &RunnerError, on_error: Option<OnError>) -> bool {
         let cluster = self.clusters.kind;
-        let is_unfit = matches!(
+        let cannot_be_obeyed_here = matches!(
             error,
             RunnerError::Malformed(_)
                 | RunnerError::NoFaults(_)
                 | RunnerError::Clusters(ClustersError::NotDevelopment)
         );
-        if !is_unfit || cluster.accepts_directives {
+        if !cannot_be_obeyed_here || cluster.accepts_directives {
             return matches!(error, RunnerError::NoDirective);
         }
         match role_of(text) {

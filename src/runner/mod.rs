@@ -131,7 +131,7 @@ impl Runner {
             // Outside a transcript there is nothing to compare the file with, so it is only shown.
             Action::File(path) => crate::ui::report(ShownFile::read(path)?.text.trim_end()),
             Action::Help => crate::ui::report(&help::page()),
-            Action::Tool(..) | Action::None => {}
+            Action::Tool(..) | Action::Demand => {}
         }
         Ok(None)
     }

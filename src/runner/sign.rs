@@ -58,8 +58,7 @@ impl Runner {
     }
 
     fn run_sign(&self, line: &str) -> Result<String, SignDirectiveError> {
-        let words = shlex::split(line).ok_or(SignDirectiveError::Quotation)?;
-        let SignDirective { key, officer, mut options } = SignDirective::try_parse_from(words)?;
+        let SignDirective { key, officer, mut options } = parse(line)?;
         let key = match &officer {
             Some(name) => throwaway::key(name, self.clusters.directory.as_deref())?,
             None => Arc::new(load_unencrypted_key(&key.unwrap_or_default())?),
@@ -75,6 +74,16 @@ impl Runner {
         options.key_owner = officer;
         Ok(options.read()?.sign(&key)?)
     }
+}
+
+/// Fails if the text after `#! sign` has a usage error.
+pub(super) fn validate(line: &str) -> Result<(), RunnerError> {
+    parse(line).map(drop).map_err(|error| RunnerError::Sign(Box::new(error)))
+}
+
+fn parse(line: &str) -> Result<SignDirective, SignDirectiveError> {
+    let words = shlex::split(line).ok_or(SignDirectiveError::Quotation)?;
+    Ok(SignDirective::try_parse_from(words)?)
 }
 
 fn load_unencrypted_key(path: &str) -> Result<PrivateKey, SignDirectiveError> {

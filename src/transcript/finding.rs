@@ -124,7 +124,7 @@ pub(crate) enum FindingKind {
     /// The line demands a rehearsal, or starts a tool for one.
     #[error(
         "this is a rehearsal, which would run for real, so nothing was run; pass --rehearse, or remove this line; in a \
-         page, <!-- #! skip --> leaves out a block"
+         page, <!-- #! skip --> leaves out a block, and is needed for each block up to the session's quit"
     )]
     NeedsRehearsal,
 

@@ -153,7 +153,7 @@ impl Runbook {
                 .layout
                 .lines
                 .iter()
-                .position(|line| markdown::starts_rehearsal(&line.saved))
+                .position(|line| markdown::starts_rehearsal(line.saved.trim_start_matches(['#', ' '])))
                 .map(|index| index + 1),
         }
     }

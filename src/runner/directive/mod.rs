@@ -40,10 +40,10 @@ pub(crate) fn directive(line: &str) -> Option<&str> {
 /// Returns the form of the directive whose keyword the text begins with. The keyword may have capitals, one typing
 /// error, and digits at its end, as in `Sever1 dies`. The [`EVERYDAY_KEYWORDS`] never match.
 fn resembled_form(text: &str) -> Option<&'static Form> {
-    let word = text.split_whitespace().next()?.to_ascii_lowercase();
-    if names_rehearsal(&word) {
+    if resembles_demand(text) {
         return Some(&DEMAND);
     }
+    let word = text.split_whitespace().next()?.to_ascii_lowercase();
     let word = word.trim_end_matches(|character: char| character.is_ascii_digit());
     let is_near = |name: &str| word.len() <= name.len() + 1 && strsim::damerau_levenshtein(word, name) <= 1;
     FORMS.iter().find(|form| !EVERYDAY_KEYWORDS.contains(&form.keyword()) && is_near(form.keyword()))
@@ -51,8 +51,21 @@ fn resembled_form(text: &str) -> Option<&'static Form> {
 
 /// Returns whether a word is [`REHEARSE`], whatever its dashes, its letter case and any punctuation after it.
 fn names_rehearsal(word: &str) -> bool {
-    let name = word.trim_matches(|it: char| !it.is_alphabetic());
-    REHEARSE.iter().any(|option| option.trim_start_matches('-').eq_ignore_ascii_case(name))
+    REHEARSE.iter().any(|option| letters(option) == letters(word))
+}
+
+/// Returns whether a text is meant as `options --rehearse`, although it lacks that keyword. Accepts `rehearse first`,
+/// `reherse`, `dry run` and `opts --rehearse`; rejects `rehearsed in May`.
+fn resembles_demand(text: &str) -> bool {
+    let words = Vec::from_iter(text.split_whitespace());
+    let is_near = |name: &str| strsim::damerau_levenshtein(&letters(text), &letters(name)) <= 1;
+    words.first().is_some_and(|word| names_rehearsal(word))
+        || matches!(words[..], [_, option] if REHEARSE.contains(&option))
+        || (words.len() <= 2 && REHEARSE.into_iter().chain(["rehearsal"]).any(is_near))
+}
+
+fn letters(text: &str) -> String {
+    text.to_lowercase().replace(|it: char| !it.is_alphabetic(), "")
 }
 
 /// Returns the role of a directive that cannot be applied, or `None` if its text is invalid and reads like a comment.
@@ -62,7 +75,7 @@ pub(super) fn role_of(text: &str) -> Option<Role> {
     let form = FORMS.iter().find(|form| form.keyword() == keyword).or_else(|| resembled_form(text))?;
     let argument = rest.split_whitespace().next().unwrap_or_default();
     let is_meant = Directive::parse(text).is_ok()
-        || names_rehearsal(keyword)
+        || resembles_demand(text)
         || (form.role == Role::Session && keyword.eq_ignore_ascii_case(form.keyword()))
         || keyword.ends_with(|it: char| it.is_ascii_digit())
         || argument.starts_with(|it: char| it.is_ascii_digit() || it == '+' || it == '-')
@@ -129,7 +142,8 @@ impl<'a> Directive<'a> {
     /// Returns whether a line is meant to demand a rehearsal, even if it is malformed.
     pub(crate) fn is_demand(line: &str) -> bool {
         directive(line).is_some_and(|text| {
-            role_of(text) == Some(Role::Session) && text.split_whitespace().any(names_rehearsal)
+            role_of(text) == Some(Role::Session)
+                && (resembles_demand(text) || text.split_whitespace().any(names_rehearsal))
         })
     }
 

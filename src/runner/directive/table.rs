@@ -23,8 +23,8 @@ pub(crate) enum Action<'a> {
     Sign(&'a str),
     Tool(Tool, Option<Site>),
     Help,
-    /// The directive only states what it needs.
-    None,
+    /// `options --rehearse` without other options, which has nothing to do where it is allowed.
+    Demand,
 }
 
 /// Where a directive is allowed.
@@ -109,7 +109,7 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
                 words(non_empty(text)?).into_iter().partition(|word| REHEARSE.contains(word));
             let needs = if demands.is_empty() { Needs::Nothing } else { Needs::Rehearsal };
             if options.is_empty() {
-                return row(Action::None, needs, Impact::None);
+                return row(Action::Demand, needs, Impact::None);
             }
             row(Action::Options(SessionArguments::parse(&options)?), needs, Impact::BeginsSession)
         },

@@ -56,8 +56,8 @@ pub(super) struct Reader {
     pub(super) last_command: Option<usize>,
     /// The index of the last skipped element that has a command.
     pub(super) last_skipped: Option<usize>,
-    /// The number of a skipped line that starts a rehearsal, until that rehearsal's session is skipped, too.
-    pub(super) skipped_rehearsal: Option<usize>,
+    /// The number of the line that has started a rehearsal, until `quit` or another start ends it.
+    pub(super) open_rehearsal: Option<usize>,
     /// The index of the last line that has a directive in a comment.
     last_directive: Option<usize>,
     /// Whether any element of the page, above or below, has a command that is meant to run.
@@ -119,7 +119,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         is_skip_distant: false,
         last_command: None,
         last_skipped: None,
-        skipped_rehearsal: None,
+        open_rehearsal: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
         is_in_session: false,

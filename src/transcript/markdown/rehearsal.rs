@@ -4,53 +4,74 @@
 //! would therefore run for real.
 
 use super::element::{CodeBlock, Element};
-use super::lost_step::joined_lines;
-use super::reader::{Reader, has_command_prompt};
+use super::lost_step::{Joined, joined_lines};
+use super::reader::Reader;
 use super::shell_line::{started_tool, tool_of_program};
 use crate::runner::REHEARSE;
-use crate::transcript::line::command;
+use crate::tools::{Intent, Step};
+use crate::transcript::line::{command, shell_command, tool_of};
 
 /// The subcommands that rehearse a file of their own, and no session that the page shows.
 const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
+
+/// The characters besides whitespace that end a shell's word, or only quote it.
+const WORD_ENDS: [char; 9] = [';', '|', '&', '(', ')', '<', '>', '"', '\''];
 
 impl Reader {
     /// Call this for each block that is not skipped.
     pub(super) fn find_rehearsal(&mut self, block: &CodeBlock) {
         for line in joined_lines(block) {
-            if starts_rehearsal(&line.text) {
-                self.page.rehearsal_start.get_or_insert(line.indices.start + 1);
-            } else if started_tool(&line.text).is_some() {
-                self.skipped_rehearsal = None;
-            } else if command(line.text.trim_start()).is_some() {
-                self.page.rehearsal_start = self.page.rehearsal_start.or(self.skipped_rehearsal);
+            self.follow_session(&line);
+            let is_read = intent_of(&line).is_some_and(|intent| intent.step() == Step::Read);
+            let may_change = command(line.text.trim_start()).is_some() && !is_read;
+            if may_change || starts_rehearsal(&line.text) {
+                self.page.rehearsal_start = self.page.rehearsal_start.or(self.open_rehearsal);
             }
         }
     }
 
-    /// Call this for each skipped element. If a block only starts the rehearsal, skipping it does not skip the session
-    /// in the next block.
+    /// Call this for each skipped element. A rehearsal that it starts, and does not end, goes on in the next block.
     pub(super) fn skip_rehearsal(&mut self, element: &Element) {
-        let Element::Code(block) = element else { return };
-        if has_command_prompt(block) {
-            self.skipped_rehearsal = None;
-        } else if let Some(line) =
-            joined_lines(block).into_iter().rfind(|line| started_tool(&line.text).is_some())
-        {
-            self.skipped_rehearsal = starts_rehearsal(&line.text).then_some(line.indices.start + 1);
+        if let Element::Code(block) = element {
+            joined_lines(block).iter().for_each(|line| self.follow_session(line));
+        }
+    }
+
+    fn follow_session(&mut self, line: &Joined) {
+        if starts_rehearsal(&line.text) {
+            self.open_rehearsal = Some(line.indices.start + 1);
+        } else if intent_of(line) == Some(Intent::Quit) || started_tool(&line.text).is_some() {
+            self.open_rehearsal = None;
         }
     }
 }
 
+fn intent_of(line: &Joined) -> Option<Intent> {
+    command(line.text.trim_start()).and_then(|(prompt, typed)| tool_of(prompt).intent(typed))
+}
+
 /// Returns whether a line runs a tool, or `hsmd exec`, with `--rehearse`. In a sentence, a command is only mentioned if
 /// it stands in backticks, which keep its first and last word from matching.
+///
+/// After a shell's prompt, any program may be an alias or a wrapper of a tool. That does not hold for `--dry-run`, which
+/// many other programs have.
 pub(in crate::transcript) fn starts_rehearsal(line: &str) -> bool {
-    let words: Vec<&str> =
-        line.split([' ', '\t', ';', '|', '(', ')']).filter(|word| !word.is_empty()).collect();
-    let starts_session = |pair: &[&str]| match *pair {
-        [program, "exec"] => program.rsplit('/').next() == Some("hsmd"),
-        [program, next] => tool_of_program(program).is_some() && !WITHOUT_SESSION.contains(&next),
+    let words = line.split(|it: char| it.is_whitespace() || WORD_ENDS.contains(&it));
+    let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
+    let is_tool = |program: &str| tool_of_program(program).is_some();
+    let is_known = |pair: &[&str]| match *pair {
+        [program, next] => is_tool(program) || (program.rsplit('/').next(), next) == (Some("hsmd"), "exec"),
         _ => false,
     };
-    let mut arguments = words.windows(2).skip_while(|pair| !starts_session(pair)).filter_map(<[_]>::last);
-    arguments.any(|word| REHEARSE.contains(word))
+    let is_for_session = |before: &[&str]| !before.iter().take(2).any(|word| WITHOUT_SESSION.contains(word));
+    match words.windows(2).position(is_known).and_then(|index| words.get(index..)) {
+        Some(call) => is_for_session(call) && call.iter().any(|word| REHEARSE.contains(word)),
+        None => {
+            let is_for_shell = shell_command(line.trim_start()).is_some() || line.starts_with('$');
+            let [option, _] = REHEARSE;
+            is_for_shell
+                && words.contains(&option)
+                && !words.iter().any(|word| WITHOUT_SESSION.contains(word))
+        }
+    }
 }

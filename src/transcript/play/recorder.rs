@@ -236,8 +236,9 @@ impl ConsoleInput for &RefCell<Recorder<'_>> {
         let is_for_command = matches!(kind, InputKind::Command { .. } | InputKind::Continuation(_));
         let reply = if is_lead { recorder.read_lead() } else { recorder.script.read(prompt, kind) };
         match &reply {
-            // A transcript cannot show the effect of a directive that no command follows.
+            // A transcript cannot show the effect of directives that no command follows, so none of them runs.
             Reply::Directive(DirectiveLine { below: Below::End, .. }) if is_for_command => {
+                while let Reply::Directive(_) = recorder.script.read(prompt, kind) {}
                 recorder.record_command(prompt, &Input::Ended);
                 return Reply::Input(Input::Ended);
             }

@@ -69,8 +69,8 @@ impl<R: Read, W: Write> Script<R, W> {
         Some(DirectiveLine { text, place: self.place_of(number), below: Below::Other })
     }
 
-    /// Skips the lines below `quit` that have already arrived, up to a directive that begins another session. Returns
-    /// whether that session is to run. Its directive and those right above it are then in `found`.
+    /// Skips the lines below `quit`, up to a directive that begins another session. Returns whether that session is to
+    /// run. Its directive and those right above it are then in `found`.
     pub(super) fn find_next_session(&mut self) -> bool {
         let Some(DirectiveSupport { accepts_all, is_session_start, .. }) = self.directives.support else {
             return false;
@@ -78,7 +78,12 @@ impl<R: Read, W: Write> Script<R, W> {
         // The rest of standard input may be meant for the next program, and is left alone if no session can follow.
         let is_on_stdin = self.origin == Some(Origin::StandardInput)
             || self.name().is_some_and(|it| files::is_standard_input(&it));
-        let waiting = if is_on_stdin && !accepts_all { Waiting::OnlyBuffered } else { Waiting::Never };
+        let waiting = match (is_on_stdin, self.has_later_sources()) {
+            (true, _) if !accepts_all => Waiting::OnlyBuffered,
+            // A later source must not delete what a line that is still in a pipe would have saved.
+            (false, true) => Waiting::Allowed,
+            _ => Waiting::Never,
+        };
 
         for _ in 0..MAX_SKIPPED {
             match self.next(waiting) {
@@ -102,7 +107,9 @@ impl<R: Read, W: Write> Script<R, W> {
                 RawLine::End => break,
             }
         }
-        self.directives.found.clear();
+        if !self.directives.found.is_empty() {
+            self.leave_out();
+        }
         false
     }
 

@@ -6,6 +6,7 @@ use super::lasting::{ALICE, DELETE_BOB, FILE, Lasting, OFFICER, PIPE, RECORD, as
 
 const CHECK: &str = "cloudhsm_mgmt_util check --config cluster --yes";
 const DEMAND: &str = "#! options --rehearse\n";
+const LISTING: &str = "aws-cloudhsm>listUsers\n…\n";
 const SESSION: &str = "aws-cloudhsm>loginHSM CO admin -env PW\n…\naws-cloudhsm>deleteUser CU bob\n…\n";
 
 #[test]
@@ -36,7 +37,8 @@ fn a_directive_that_cannot_be_applied_ends_the_script() {
 fn fixtures_and_comments_are_passed_over_and_a_fault_on_request() {
     let lasting = Lasting::new();
     let passed = "#!/bin/sh\n#! cluster 5\n#! setup createUser CU x password1\n#! clone 1\n#! clone it first\n\
-        #! next key 9\n#! note well\n#! server names follow\n#! too slow\n#! sign off first\n#! rehearsed in May\n";
+        #! next key 9\n#! note well\n#! server names follow\n#! too slow\n#! sign off first\n#! rehearsed in May\n\
+        #! release\n#! rerun\n";
     for way in [PIPE, FILE] {
         lasting.play(way, &format!("{passed}{DELETE_BOB}")).with_code(0);
         assert!(lasting.has_deleted_bob());
@@ -83,6 +85,10 @@ fn a_script_that_demands_a_rehearsal_runs_only_where_nothing_lasts() {
         "#! rehearse",
         "#!Dry-run",
         "#! options rehearse",
+        "#! rehearsal",
+        "#! reherse",
+        "#! dry run",
+        "#! opts --rehearse",
     ] {
         for way in [FILE, PIPE, RECORD, &continuing, &named] {
             lasting.play(way, &format!("{demand}\n{DELETE_BOB}")).with_code(2);
@@ -132,14 +138,12 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
         ("a.md", block("$ sudo /opt/bin/cloudhsm_mgmt_util \\\n  --dry-run cluster\n") + &block(SESSION)),
         ("a.md", block("$ hsmd exec --rehearse cluster -- bash\n") + &block(SESSION)),
         ("a.md", format!("{skip}{}{}", block(start), block(SESSION))),
-        (
-            "a.md",
-            format!(
-                "{}<!-- #! options --rehearse -->\n\n{}",
-                block(SESSION),
-                block("aws-cloudhsm>listUsers\n…\n")
-            ),
-        ),
+        ("a.md", format!("{skip}{}{}", block(&format!("{start}{LISTING}")), block(SESSION))),
+        ("a.md", block(&format!("$ $CMU cluster --rehearse\n{SESSION}"))),
+        ("a.md", block(&format!("$ cloudhsm_mgmt_util cluster\u{a0}\"--rehearse\">log\n{SESSION}"))),
+        ("a.md", block(&format!("$ ssh host \"cloudhsm_mgmt_util cluster --dry-run\"\n{SESSION}"))),
+        ("a.transcript", format!("# $ cargo console cluster --rehearse\n{transcript}")),
+        ("a.md", format!("{}<!-- #! options --rehearse -->\n\n{}", block(SESSION), block(LISTING))),
         ("a.transcript", format!("{start}{transcript}")),
         ("a.transcript", format!("# {start}{transcript}")),
         ("a.transcript", format!("{transcript}#! rehearse\naws-cloudhsm>quit\n")),
@@ -155,7 +159,10 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
     lasting.write("a.md", &rehearsal);
     lasting.run(&format!("{CHECK} --rehearse a.md")).with_code(0);
     let mention = "First try `cloudhsm_mgmt_util cluster --rehearse`.\n\n";
-    lasting.write("a.md", &format!("{mention}{skip}{rehearsal}{}", block(SESSION)));
+    lasting.write("a.md", &format!("{skip}{rehearsal}{}", block(LISTING)));
+    lasting.run(&format!("{CHECK} a.md")).with_code(0);
+    let ended = block(&format!("$ rsync --dry-run a b\n{start}{SESSION}aws-cloudhsm>quit\n"));
+    lasting.write("a.md", &format!("{mention}{skip}{ended}{}", block(SESSION)));
     for _ in 0..2 {
         lasting.run(&format!("{CHECK} a.md")).with_code(0);
         assert!(lasting.has_deleted_bob());
@@ -176,6 +183,18 @@ fn quit_ends_a_script_that_is_being_recorded() {
 }
 
 #[test]
+fn a_recording_runs_none_of_the_directives_that_end_its_script() {
+    let lasting = Lasting::new();
+    let script = format!("{OFFICER}#! next user 500\n#! setup createUser CU erin password1\n");
+
+    let ended = lasting.play(&format!("CLOUDHSM_CLUSTER_DIR=cluster {RECORD}"), &script).with_code(1);
+
+    assert_logged(&ended, "script:3: not played");
+    assert_eq!(ended.stdout.matches("#! setup").count(), 1, "{}", ended.stdout);
+    assert_eq!(lasting.copies_of("erin"), 0);
+}
+
+#[test]
 fn a_command_below_exit_holds_back_the_deletions_of_later_files() {
     let lasting = Lasting::new();
     let export = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\nexit\n";
@@ -184,6 +203,12 @@ fn a_command_below_exit_holds_back_the_deletions_of_later_files() {
 
     let ended = lasting.play(&files, &format!("{export}extractMaskedObject -o 6 -out saved\n")).with_code(1);
     assert_logged(&ended, "later:1: deleteKey failed: not run, because script:4 was not run");
+
+    assert_logged(&lasting.play(&files, &format!("{export}{DEMAND}")).with_code(1), "script:4 was not run");
+
+    lasting.write("script", export);
+    let slowly = "mkfifo slow; (cat script; sleep 0.3; echo findKey) > slow & cloudhsm_mgmt_util cluster -f slow -f later";
+    assert_logged(&lasting.run(slowly).with_code(1), "slow:4 was not run");
 
     lasting.play(&files, &format!("{export}\n# The end.\n")).with_code(0);
 }

@@ -69,6 +69,7 @@ fn a_step_that_may_have_left_a_share_or_a_session_holds_deletions_back() {
         withholds(&lasting, "", &format!("{ALICE}shareKey {arguments}\n"));
     }
     withholds(&lasting, "", "shareKey 6 bob 0\n");
+    withholds(&lasting, "", &format!("{OFFICER}closeSessions CO bob\n"));
     withholds(
         &lasting,
         "",

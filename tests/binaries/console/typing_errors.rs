@@ -22,7 +22,9 @@ fn every_line_at_which_the_script_would_stop_is_named_and_none_runs() {
     }
 
     lasting.play(&format!("{FILE} -c listUsers -c lsitKeys"), DELETE_BOB).with_code(1);
-    lasting.play(FILE, &format!("{DELETE_BOB}#! options --rehearse\n")).with_code(2);
+    for directive in ["options --rehearse", "sign --kye a b"] {
+        lasting.play(FILE, &format!("{DELETE_BOB}#! {directive}\n")).with_code(2);
+    }
     let kept = "cloudhsm_mgmt_util --dev 1 --dev-dir kept -f script";
     assert_logged(&lasting.play(kept, "listUsers\n#! setup creatUsr\n").with_code(2), NOTHING);
     assert!(!lasting.has_deleted_bob());

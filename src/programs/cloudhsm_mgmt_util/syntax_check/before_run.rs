@@ -17,7 +17,7 @@ struct Stop {
     /// The lines for standard error, each with its line ending.
     report: String,
     exit_code: u8,
-    /// Whether no command or directive stands above the line.
+    /// Whether only comments and blank lines stand above the line.
     is_first: bool,
 }
 

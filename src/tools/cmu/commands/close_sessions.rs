@@ -8,7 +8,7 @@ use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use protocol::Refusal;
-use protocol::user::{EndSessions, UserType};
+use protocol::user::{EndSessions, ListUsers, UserType};
 
 pub(super) static COMMAND: Command = Command {
     name: "closeSessions",
@@ -42,15 +42,14 @@ impl Action for CloseSessions {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Self { type_word, name } = *self;
         let repeat_line = format!("closeSessions {type_word} {name}");
-        let operation = EndSessions { user_type: UserType::parse(&type_word), name };
+        let operation = EndSessions { user_type: UserType::parse(&type_word), name: name.clone() };
         let verify_command = "listUsers";
         let result = Change::new(COMMAND.name, repeat_line, verify_command).run(session, operation);
         let no_such_user = ServerError::Refused(Refusal::NoSuchUser);
-        if session
-            .scope()
-            .into_iter()
-            .all(|number| session.tally.latest_failure(number) == Some(&no_such_user))
-        {
+        let scope = session.scope();
+        let is_absent =
+            scope.iter().all(|number| session.tally.latest_failure(*number) == Some(&no_such_user));
+        if is_absent && !has_user_of_any_type(session, &scope, &name) {
             session.result.bearing = Bearing::Nothing;
         }
         result
@@ -59,4 +58,9 @@ impl Action for CloseSessions {
     fn check(&self, _: &mut SyntaxCheck) -> Result<(), Stop> {
         check_known_type(&self.type_word)
     }
+}
+
+fn has_user_of_any_type(session: &mut Session<'_>, servers: &[usize], name: &str) -> bool {
+    let lists = session.replies_without_fault_count(servers, ListUsers);
+    lists.iter().flat_map(|(_, users)| users).any(|user| user.name.eq_ignore_ascii_case(name))
 }
