@@ -118,7 +118,7 @@ impl ConfigFile {
     fn stage(&self, text: &str) -> Result<StagedFile, ReplaceError> {
         let content = self.original.as_ref().map_or_else(|| text.into(), |original| original.encode(text));
         files::check_not_store(&self.path)
-            .and_then(|()| fs::create_dir_all(parent_directory(&self.path)))
+            .and_then(|()| files::rehearsal::journal::create_directories(parent_directory(&self.path)))
             .and_then(|()| StagedFile::new(&self.path, &content, Readers::Everybody))
             .map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
     }

@@ -179,9 +179,7 @@ fn test_directory() -> Option<PathBuf> {
 pub(super) fn protection_from_env() -> Protection {
     let directory = test_directory();
     let temporary = directory.as_deref().and_then(temporary_parent);
-    Protection::within_rehearsal()
-        .or_else(|| temporary.map(Protection::keeping_keys_as_old_as))
-        .unwrap_or_default()
+    temporary.map(Protection::keeping_keys_as_old_as).unwrap_or_default()
 }
 
 /// Protects the key files that exist now. The timestamp of a kept cluster's directory would not do, because the user

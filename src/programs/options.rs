@@ -58,11 +58,11 @@ impl RehearsalArguments {
 
 /// Prints what the real run would change, if this is a rehearsal.
 pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output) {
-    match (rehearsal.map(Rehearsal::report), output) {
+    match (rehearsal.map(|it| it.report(files::rehearsal::redirected_files())), output) {
         (None, _) => {}
         // If the write fails, `ui::exit` reports that when the program ends.
         (Some(report), Output::Json) => drop(ui::write_stdout(format!("{}\n", report.record()).as_bytes())),
-        (Some(report), Output::Text) => ui::report(&report.text("It would write these files:")),
+        (Some(report), Output::Text) => ui::report(&report.text()),
     }
 }
 

@@ -45,7 +45,7 @@ pub use descriptor::accept_only_inherited_descriptors;
 pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};
-pub use old_copy::{keep_copy, keep_copy_before_write};
+pub use old_copy::{keep_copy, keep_copy_before_report, keep_copy_before_write};
 pub use password_line::{read_descriptor_line, read_line};
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
@@ -350,12 +350,15 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 ///
 /// Fails if the file cannot be written, or is a [store](is_store). The file then still has its old content.
 pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
-    descriptor::refuse_unless_inherited(path.as_ref())?;
-    access_log::note_write(path.as_ref());
     let named = path.as_ref();
+    descriptor::refuse_unless_inherited(named)?;
+    access_log::note_write(named);
     let (path, staged) = stage_write(named, content, readers)?;
+
+    // A stand-in ends with its scratch directory, so a rehearsal has nothing to undo.
     if path != named && !staged.is_stream() {
-        rehearsal::note_written(named);
+        rehearsal::note_redirected(named);
+        return Ok(staged.commit_for_good()?);
     }
 
     if scratch::must_keep_old_file(&path, &staged, readers) {

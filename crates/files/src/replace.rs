@@ -8,25 +8,27 @@ use std::io::{self, Read, Write};
 use std::os::fd::BorrowedFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use rustix::fs::{Access, OFlags, access, getxattr};
 use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
+use crate::rehearsal::journal;
 use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
 
 /// Creates or replaces a file that the program itself produces, such as a transcript of a session. This function
-/// follows any symbolic link, and ignores the thread's [`Protection`](crate::Protection). For a file that a command
-/// names, use [`write`](crate::write()).
+/// follows any symbolic link, and ignores the thread's [`Protection`](crate::Protection). The file outlasts a
+/// rehearsal. For a file that a command names, use [`write`](crate::write()).
 ///
 /// # Errors
 ///
 /// Fails if the file cannot be written, or is read-only. The file then still has its old content.
 pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::Result<()> {
     check_writable(path.as_ref())?;
-    StagedFile::new(path.as_ref(), content, readers)?.commit()
+    StagedFile::new(path.as_ref(), content, readers)?.commit_for_good()
 }
 
 /// Like [`replace`], but for a report that jobs of other users may have to replace later. A new file is therefore
@@ -38,7 +40,20 @@ pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::
 pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     let target = resolve_links(path)?;
     check_writable(&target)?;
-    StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit()
+    StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
+}
+
+/// Gives a regular file its earlier content, mode and modification time again.
+pub(crate) fn restore(target: &Path, content: &[u8], mode: u32, modified: SystemTime) -> io::Result<()> {
+    // The earlier content may be a secret, which must not get a wider mode even for a moment.
+    let has_same_mode = fs::metadata(target)?.mode() == mode;
+    let readers = if has_same_mode { Readers::Everybody } else { Readers::Owner };
+    StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()?;
+
+    let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
+    // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
+    let _ = file.set_modified(modified);
+    if has_same_mode { Ok(()) } else { file.set_permissions(Permissions::from_mode(mode)) }
 }
 
 /// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without
@@ -131,8 +146,9 @@ impl StagedFile {
 
     /// Gives the old file the mode that the new one would have. Its content and modification time stay.
     pub(crate) fn commit_mode(self) -> io::Result<()> {
-        let old = OpenOptions::new().read(true).custom_flags(NO_LINK).open(&self.target)?;
-        restrict_if_secret(&old, self.readers)
+        self.journaled(|Self { target, readers, .. }| {
+            restrict_if_secret(&OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?, readers)
+        })
     }
 
     /// Copies the old file, with its owner, mode and modification time, to the first unused name, and returns that
@@ -143,19 +159,26 @@ impl StagedFile {
     ///
     /// Fails if there is no old file, or its directory cannot be written.
     pub fn back_up(&self, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
-        back_up(&self.target, name)
+        journal::creating(&self.target, || back_up(&self.target, name))
     }
 
-    /// Gives the file its new content, durably.
+    /// Gives the file its new content, durably. Under `hsmd exec --rehearse`, that is undone when the rehearsal ends.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn commit(self) -> io::Result<()> {
-        // The report of a program's own rehearsal lists only what it has kept from being written.
-        if !self.is_stream() && crate::rehearsal::entered().is_none() {
-            crate::rehearsal::note_written(&self.target);
-        }
+        if self.is_stream() { self.commit_for_good() } else { self.journaled(Self::commit_for_good) }
+    }
+
+    fn journaled(self, write: impl FnOnce(Self) -> io::Result<()>) -> io::Result<()> {
+        let target = self.target.clone();
+        let content = self.content.clone();
+        journal::replacing(&target, &content, |old| back_up(old, journal::hidden_name), || write(self))
+    }
+
+    /// Like [`commit`](Self::commit), but no rehearsal undoes the write.
+    pub(crate) fn commit_for_good(self) -> io::Result<()> {
         let Self { target, content, readers, method } = self;
         match method {
             // Loses nothing: the caller has staged this content in order to replace the target.

@@ -78,16 +78,6 @@ impl Protection {
         Self { guards_keys: true, ..Self::overlay(directory) }
     }
 
-    /// Returns the policy for a program that `hsmd exec --rehearse` has started, whose files go where they are named.
-    /// A write that a lasting cluster would refuse fails here too. Any other write first copies a key file from before
-    /// the rehearsal, because the rehearsal's keys end with it. Returns `None` outside a rehearsal.
-    #[must_use]
-    pub fn within_rehearsal() -> Option<Self> {
-        // This file is written once, when the rehearsal begins.
-        let routes = crate::rehearsal::directory()?.join(crate::rehearsal::ROUTES);
-        Some(Self { guards_keys: true, ..Self::keeping_keys_as_old_as(&routes) })
-    }
-
     /// Returns a policy that copies a file to another name before replacing it, if the file is a private key or if its
     /// new content is a secret.
     #[must_use]

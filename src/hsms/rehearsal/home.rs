@@ -7,7 +7,9 @@ use std::{env, io};
 
 use tempfile::TempDir;
 
+use super::report::describe_leftovers;
 use crate::ui;
+use files::rehearsal::undo;
 
 /// The subdirectory for the files that the tools write.
 pub(super) const FILES: &str = "files";
@@ -56,6 +58,9 @@ fn remove_abandoned() {
             && path.join(FILES).exists()
             && File::open(&path).is_ok_and(|directory| directory.try_lock().is_ok())
         {
+            if let Some(warning) = describe_leftovers(&undo::left_by_killed(&path)) {
+                ui::report(&warning);
+            }
             // Loses nothing: the directory has only the copies of a rehearsal that has ended.
             drop(fs::remove_dir_all(path));
         }

@@ -31,7 +31,7 @@ use hsmd::storage::directory::{
 use protocol::message::{CLIENT_PORT, PORT};
 
 use crate::ui::{self, plural::counted};
-pub(crate) use report::Report;
+pub(crate) use report::{Report, describe_leftovers};
 
 /// The running copies. Dropping this value removes them.
 pub(crate) struct Rehearsal {
@@ -47,7 +47,7 @@ struct Copy {
     before: Hsm,
 }
 
-/// An error from starting a rehearsal. Nothing has run.
+/// An error from starting or ending a rehearsal.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RehearsalError {
     #[error("--rehearse needs the directory of a lasting cluster, or a backup")]
@@ -71,6 +71,12 @@ pub(crate) enum RehearsalError {
     Unpack(#[from] InitError),
     #[error("--rehearse: the copy of {} does not start: {error}", .hsm.display())]
     Start { hsm: PathBuf, error: RunError },
+    #[error(
+        "--rehearse: no file was put back, because the list of written files cannot be read: {}\n\
+         The earlier content of a replaced file NAME is beside it, in .before-rehearsal.NAME",
+        os_error_text(.0)
+    )]
+    Journal(io::Error),
     #[error("--rehearse: {}", os_error_text(.0))]
     System(#[from] io::Error),
 }
@@ -126,12 +132,12 @@ impl Rehearsal {
         self.directory().join("copy0")
     }
 
-    /// Returns what has changed on the copies so far.
-    pub(crate) fn report(&self) -> Report {
+    /// Returns what has changed on the copies so far. `files` are those that the real run would write.
+    pub(crate) fn report(&self, files: Vec<PathBuf>) -> Report {
         let now = |copy: &Copy| self.runtime.block_on(copy.running.engine()?.snapshot());
         let states =
             self.copies.iter().map(|copy| (&copy.before, now(copy).unwrap_or_else(|| copy.before.clone())));
-        Report::new(&Vec::from_iter(states), rehearsal::written_files(self.directory()))
+        Report::new(&Vec::from_iter(states), files)
     }
 }
 

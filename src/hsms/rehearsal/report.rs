@@ -1,12 +1,13 @@
 //! The report at the end of a rehearsal: what the real run would change.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
 use crate::ui::plural::counted;
 use crate::ui::sanitize::shown;
+use files::rehearsal::undo::Written;
 use hsm::Hsm;
 use hsm::changes::{Action, Change, Subject};
 
@@ -40,8 +41,8 @@ impl Report {
         Self { changes, server_count: servers.len(), would_differ, files }
     }
 
-    /// Returns the report for standard error. `files_heading` says what has become of the files that the tools wrote.
-    pub(crate) fn text(&self, files_heading: &str) -> String {
+    /// Returns the report for standard error.
+    pub(crate) fn text(&self) -> String {
         let mut lines = vec![match self.changes.len() {
             0 => "End of the rehearsal. No user and no key would change.".to_owned(),
             count => format!("End of the rehearsal. The real run would make {}:", counted(count, "change")),
@@ -54,9 +55,8 @@ impl Report {
             lines.push("Afterwards, the servers would differ; compareHSM shows how.".to_owned());
         }
         if !self.files.is_empty() {
-            lines.push(files_heading.to_owned());
-            lines
-                .extend(summarized(self.files.iter().map(|file| shown(&file.to_string_lossy()).to_string())));
+            lines.push("It would write these files:".to_owned());
+            lines.extend(summarized(self.files.iter().map(|file| shown_path(file))));
         }
         lines.join("\n")
     }
@@ -93,6 +93,23 @@ impl Report {
         };
         shown(&format!("{verb:8}{subject}{detail}{place}")).to_string()
     }
+}
+
+/// Returns a warning that names every file which is not as it was before a rehearsal, if there is one.
+pub(crate) fn describe_leftovers(written: &[Written]) -> Option<String> {
+    let line = |Written { path, obstacle, copies }: &Written| {
+        let copies = Vec::from_iter(copies.iter().map(|copy| shown_path(copy))).join(", ");
+        let kept =
+            if copies.is_empty() { copies } else { format!("; its earlier content was kept as {copies}") };
+        Some(format!("\n  {}: {}{kept}", shown_path(path), obstacle.as_ref()?))
+    };
+    let lines: String = written.iter().filter_map(line).collect();
+    (!lines.is_empty())
+        .then(|| format!("warning: the tools have written these files, which were NOT put back:{lines}"))
+}
+
+fn shown_path(path: &Path) -> String {
+    shown(&path.to_string_lossy()).into_owned()
 }
 
 /// Returns what the changes have in common that are summarized together.

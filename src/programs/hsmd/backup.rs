@@ -72,10 +72,7 @@ pub(super) fn run(arguments: &BackupArguments) -> Result<(), HsmdError> {
         print(&format!("It is a backup of {}\n", source.directory.display()))?;
     }
     if files::rehearsal::is_active() {
-        let file = out.display();
-        files::report_warning(&format!(
-            "{file} can be read only in a rehearsal; remove that file before the real run"
-        ));
+        files::report_warning(&format!("{} can be read only in a rehearsal", out.display()));
     }
     errors.extend(gaps.map(HsmdError::IncompleteBackup));
     let defect_of = |other: Candidate| Some(HsmdError::DefectiveMember(other.directory, other.defect?));

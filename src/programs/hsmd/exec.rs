@@ -14,12 +14,13 @@ use super::error::HsmdError;
 use super::output::report;
 use crate::executable;
 use crate::hsms::dev::TypeArguments;
-use crate::hsms::rehearsal::{Rehearsal, RehearsalError};
+use crate::hsms::rehearsal::{Rehearsal, RehearsalError, describe_leftovers};
 use crate::hsms::{ClusterPlan, Storage};
 use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use files::layout::CLUSTER_VARIABLE;
+use files::rehearsal::undo;
 use hsmd::faults::{self, FaultSpec, Injector};
 use hsmd::storage::directory::PKCS11_CONFIG;
 
@@ -154,8 +155,14 @@ fn rehearse_program(
     ]);
     name_libraries(&mut child, rehearsal.directory())?;
 
+    undo::begin(rehearsal.directory())?;
     let exit_code = run_program(&mut supervisor, program, &mut child);
-    report(&rehearsal.report().text("The tools have really written these files:"));
+    // The files come first, because printing blocks if nobody reads.
+    let written = undo::end(rehearsal.directory()).map_err(RehearsalError::Journal)?;
+    report(&rehearsal.report(written.iter().map(|file| file.path.clone()).collect()).text());
+    if let Some(warning) = describe_leftovers(&written) {
+        report(&warning);
+    }
     exit_code
 }
 

@@ -113,7 +113,7 @@ pub fn write_bundle(
         Replacement::OwnBundle | Replacement::AnyBundle => Copies::All,
         Replacement::Forced => Copies::OfLostSettings,
     };
-    fs::create_dir_all(out).map_err(failed)?;
+    files::rehearsal::journal::create_directories(out).map_err(failed)?;
     for (name, content) in contents {
         let path = out.join(name);
         let is_new = !path.exists();

@@ -184,11 +184,11 @@ impl Write for NewFile {
 
 /// Renames a synced temporary file to `path`, and syncs the directory. Fails if `path` exists.
 fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
-    file.persist_noclobber(path).map_err(|error| match error.error.kind() {
+    let create = || file.persist_noclobber(path).map(|_| path.to_owned()).map_err(|error| error.error);
+    files::rehearsal::journal::creating(path, create).map_err(|error| match error.kind() {
         io::ErrorKind::AlreadyExists => WriteError::Exists(path.to_owned()),
-        _ => unwritable(path)(error.error),
+        _ => unwritable(path)(error),
     })?;
-    files::rehearsal::note_written(path);
     sync(parent(path)).map_err(unwritable(path))
 }
 

@@ -5,15 +5,14 @@
 //! connection to an original's address or control socket goes to the copy instead, and no other connection is made. So
 //! every tool and library behaves as it would in the real run.
 
+pub mod journal;
+pub mod undo;
+
 use std::collections::BTreeSet;
-use std::env;
-use std::ffi::OsStr;
-use std::fs::{self, File};
-use std::io::{self, Write};
 use std::net::SocketAddr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{self, Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 
@@ -24,15 +23,15 @@ use crate::{layout, limit};
 pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
 
 /// The file in that directory that lists the [`Route`]s.
-pub(crate) const ROUTES: &str = "routes.json";
-
-/// The file in that directory that lists the files which the tools have written, each followed by a zero byte.
-const WRITTEN: &str = "written";
+const ROUTES: &str = "routes.json";
 
 const REFUSAL: &str = "a rehearsal changes no lasting cluster; do this outside `--rehearse`";
 
 /// The directory of the rehearsal that this program has started itself.
 static ENTERED: OnceLock<PathBuf> = OnceLock::new();
+
+/// The files that went to the scratch directory of that rehearsal.
+static REDIRECTED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// An original HSM, and its copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -98,7 +97,7 @@ pub fn stand_in_for(hsm: &Path) -> io::Result<PathBuf> {
 ///
 /// The error says why.
 pub fn refuse_lasting(path: &Path) -> io::Result<()> {
-    let is_outside = |own: PathBuf| !canonical(path).starts_with(own);
+    let is_outside = |own: &Path| !canonical(path).starts_with(own);
     if directory().is_some_and(is_outside) { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
 }
 
@@ -114,30 +113,30 @@ pub fn refuse_file_of_lasting(file: &Path) -> io::Result<()> {
     if is_active() && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
 }
 
-/// Returns the files that the tools have written during the rehearsal in this directory, in their order.
+/// Returns the files that this program's commands would have written, if it had not begun a rehearsal.
 #[must_use]
-pub fn written_files(directory: &Path) -> Vec<PathBuf> {
-    let list = crate::read_regular(directory.join(WRITTEN), limit::STATE).unwrap_or_default();
-    let names = list.split(|byte| *byte == 0).filter(|name| !name.is_empty());
-    let mut seen = BTreeSet::new();
-    names.filter(|name| seen.insert(*name)).map(|name| OsStr::from_bytes(name).into()).collect()
+pub fn redirected_files() -> Vec<PathBuf> {
+    REDIRECTED.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect()
 }
 
-/// Adds a file or a new directory to the [`written_files`], unless it belongs to the copies.
-pub fn note_written(file: &Path) {
-    let place = directory().zip(path::absolute(file).ok());
-    let Some((directory, file)) = place.filter(|(directory, file)| !file.starts_with(directory)) else {
-        return;
-    };
-    let list = File::options().append(true).create(true).open(directory.join(WRITTEN));
-    // The list only serves the report, which is no reason to fail the write.
-    let _ = list.and_then(|mut list| list.write_all(&[file.as_os_str().as_bytes(), &[0]].concat()));
+/// Adds a file to the [`redirected_files`].
+pub(crate) fn note_redirected(file: &Path) {
+    if entered().is_some() {
+        REDIRECTED.lock().unwrap_or_else(PoisonError::into_inner).extend(path::absolute(file));
+    }
 }
 
 /// Returns the directory of the rehearsal in which this program takes part.
 #[must_use]
-pub fn directory() -> Option<PathBuf> {
-    ENTERED.get().cloned().or_else(|| env::var_os(VARIABLE).filter(|it| !it.is_empty()).map(PathBuf::from))
+pub fn directory() -> Option<&'static Path> {
+    entered().or_else(inherited)
+}
+
+/// Returns the directory that [`VARIABLE`] names. The variable is read only once, because a program such as nginx
+/// clears its environment after it has loaded a library.
+fn inherited() -> Option<&'static Path> {
+    static INHERITED: OnceLock<Option<PathBuf>> = OnceLock::new();
+    INHERITED.get_or_init(|| env::var_os(VARIABLE).filter(|it| !it.is_empty()).map(PathBuf::from)).as_deref()
 }
 
 impl Route {

@@ -1,0 +1,154 @@
+//! Takes back what the [`journal`](super::journal) has recorded, when `hsmd exec --rehearse` ends.
+//!
+//! A file is put back or removed only while it has a content that the tools have written. Otherwise the script has
+//! changed it, and both the file and its earlier content are left.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use zeroize::Zeroizing;
+
+use super::journal::{Earlier, History, JOURNAL, Journal, Step, content_of, digest, digest_of_file};
+use crate::access_log::canonical;
+use crate::{os_error_text, replace};
+
+/// The name of the journal once its rehearsal has ended.
+const CLOSED_JOURNAL: &str = "closed-journal";
+
+/// A file or directory that the tools have written.
+pub struct Written {
+    /// The path, without links.
+    pub path: PathBuf,
+    /// Why the path is not as it was before the rehearsal, or `None` if it is.
+    pub obstacle: Option<Obstacle>,
+    /// The files that still hold earlier contents of the path, oldest first.
+    pub copies: Vec<PathBuf>,
+}
+
+/// The reason why a write has not been undone.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the error messages describe the variants")]
+pub enum Obstacle {
+    #[error("the script has changed it since")]
+    Changed,
+    #[error("the script has moved or removed it since")]
+    Gone,
+    #[error("the copy of its earlier content has been changed or removed")]
+    CopyDamaged,
+    #[error("written by a rehearsal that was killed")]
+    Killed,
+    #[error("{}", os_error_text(.0))]
+    System(#[from] io::Error),
+}
+
+/// Lets the child processes of the rehearsal in this directory write files.
+///
+/// # Errors
+///
+/// Fails if the journal cannot be created.
+pub fn begin(rehearsal: &Path) -> io::Result<()> {
+    fs::create_dir(rehearsal.join(JOURNAL))
+}
+
+/// Undoes all writes, and returns their paths in order. A tool that still runs can write no file afterwards.
+///
+/// # Errors
+///
+/// Fails if the journal is gone, for example because the script has emptied `TMPDIR`.
+pub fn end(rehearsal: &Path) -> io::Result<Vec<Written>> {
+    let _journal = Journal::lock(rehearsal)?;
+    let closed = rehearsal.join(CLOSED_JOURNAL);
+    // Loses nothing: nothing else has the new name.
+    fs::rename(rehearsal.join(JOURNAL), &closed)?;
+
+    // In reverse order, a directory comes after the files in it.
+    let mut written = Vec::from_iter(histories(&closed)?.into_iter().rev().map(undo));
+    written.reverse();
+    Ok(written)
+}
+
+/// Returns what a killed rehearsal has left behind. Nothing is undone, because somebody may rely on the files by now.
+#[must_use]
+pub fn left_by_killed(rehearsal: &Path) -> Vec<Written> {
+    let histories = [JOURNAL, CLOSED_JOURNAL].into_iter().flat_map(|name| histories(&rehearsal.join(name)));
+    let left = |History { path, steps }| {
+        let path = PathBuf::from(path);
+        let copies = Vec::from_iter(copies_of(&steps).filter(|copy| copy.exists()));
+        let is_as_written = matches!(steps.last(), Some(Step::File { written, .. })
+            if path.is_file() && digest_of_file(&path).is_ok_and(|now| written.contains(&now)));
+        (is_as_written || !copies.is_empty()).then_some(Written {
+            path,
+            obstacle: Some(Obstacle::Killed),
+            copies,
+        })
+    };
+    histories.flatten().filter_map(left).collect()
+}
+
+/// Returns the histories of a journal, ordered by their paths.
+fn histories(journal: &Path) -> io::Result<Vec<History>> {
+    let read = |entry: io::Result<fs::DirEntry>| History::read(&entry?.path());
+    let mut histories = fs::read_dir(journal)?.map(read).collect::<io::Result<Vec<_>>>()?;
+    // A file that could not be created has a history without steps.
+    histories.retain(|history| !history.steps.is_empty());
+    histories.sort_by(|one, other| one.path.cmp(&other.path));
+    Ok(histories)
+}
+
+fn undo(History { path, mut steps }: History) -> Written {
+    let path = PathBuf::from(path);
+    while let Some(step) = steps.last() {
+        if let Err(obstacle) = undo_step(&path, step) {
+            return Written { path, obstacle: Some(obstacle), copies: copies_of(&steps).collect() };
+        }
+        steps.pop();
+    }
+    Written { path, obstacle: None, copies: Vec::new() }
+}
+
+fn undo_step(path: &Path, step: &Step) -> Result<(), Obstacle> {
+    let now = match fs::symlink_metadata(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(Obstacle::Gone),
+        found => found?,
+    };
+    match step {
+        // A link has taken the place of the path, or of a directory above it.
+        _ if canonical(path) != path => Err(Obstacle::Changed),
+        // Loses nothing: only an empty directory can be removed.
+        Step::Directory => Ok(fs::remove_dir(path)?),
+        Step::File { .. } if !now.is_file() => Err(Obstacle::Changed),
+        Step::File { earlier, written } => undo_writes(path, earlier.as_ref(), written),
+    }
+}
+
+fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &[u64]) -> Result<(), Obstacle> {
+    let now = digest_of_file(path)?;
+    match earlier {
+        // Loses nothing: a tool has created the file, which still has the tool's content.
+        None if written.contains(&now) => fs::remove_file(path)?,
+        Some(earlier) if written.contains(&now) => put_back(path, earlier)?,
+        // The write has failed, or the script has put the file back itself.
+        Some(earlier) if earlier.digest == now => {}
+        None | Some(_) => return Err(Obstacle::Changed),
+    }
+    // Loses nothing: the file has the content of this copy again.
+    Ok(earlier.and_then(|it| it.copy.as_ref()).map_or(Ok(()), fs::remove_file)?)
+}
+
+fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {
+    let content = earlier.copy.as_ref().map_or(Ok(Zeroizing::default()), |copy| content_of(copy.as_ref()));
+    match content {
+        Ok(content) if digest(&content) == earlier.digest => {
+            Ok(replace::restore(path, &content, earlier.mode, earlier.modified)?)
+        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
+        Ok(_) | Err(_) => Err(Obstacle::CopyDamaged),
+    }
+}
+
+fn copies_of(steps: &[Step]) -> impl Iterator<Item = PathBuf> {
+    steps.iter().filter_map(|step| match step {
+        Step::File { earlier, .. } => earlier.as_ref()?.copy.as_ref().map(PathBuf::from),
+        Step::Directory => None,
+    })
+}
