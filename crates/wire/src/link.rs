@@ -333,6 +333,7 @@ fn certificate_subject(session: &ClientConnection) -> Option<String> {
 async fn connect(address: &Address) -> io::Result<TcpStream> {
     let tcp = match (address, files::rehearsal::routes()) {
         (Address::Named(host, port), None) => {
+            files::rehearsal::refuse_escaped()?;
             TcpStream::connect(resolve(host, *port).await?.as_slice()).await?
         }
         (Address::Named(host, port), Some(routes)) => {

@@ -20,7 +20,7 @@ use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use files::layout::CLUSTER_VARIABLE;
-use files::rehearsal::undo;
+use files::rehearsal::{mark_descendants, undo};
 use hsmd::faults::{self, FaultSpec, Injector};
 use hsmd::storage::directory::PKCS11_CONFIG;
 
@@ -141,7 +141,10 @@ fn rehearse_program(
     let mut supervisor = Supervisor::start()?;
     let mut rehearsal = Rehearsal::start(&mut named)?;
     rehearsal.begin_with(&[])?;
-    report("A program that runs under sudo, or with a cleared environment, escapes the rehearsal.");
+    let unnoticed = if mark_descendants() { "" } else { "sudo, a cleared environment, " };
+    report(&format!(
+        "These escape the rehearsal: {unnoticed}ssh, containers, and what other programs do, such as mv and redirections."
+    ));
     let injectors = Injector::all_in(&rehearsal.first_cluster())?;
     faults.iter().try_for_each(|fault| faults::inject(&injectors, fault, None).map(drop))?;
 

@@ -9,7 +9,6 @@ use super::format::{Format, explain};
 use super::home::Home;
 use super::warning::Warning;
 use super::{lenient, placeholder};
-use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::{CLIENT_PORT, PORT};
 
 /// The configuration of `key_mgmt_util`, which accepts two formats.
@@ -63,7 +62,7 @@ impl KeyConfig {
     ///
     /// Fails if the file is unreadable or in neither format.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let text = read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?;
+        let text = super::read_to_connect(path)?;
         if Format::Console.matches(&text) {
             return Config::from_text(path, &text)?.require_address(path).map(Self::Console);
         }

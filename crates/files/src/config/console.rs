@@ -11,7 +11,7 @@ use super::lenient::Lenient;
 use super::placeholder;
 use super::relocation::relocate;
 use super::warning::{Warning, WarningKind};
-use crate::{ReadError, limit, read_text_or_pipe, unreadable};
+use crate::ReadError;
 use protocol::message::PORT;
 
 /// The contents of a `cloudhsm_mgmt_util.cfg`. Unknown keys are ignored.
@@ -119,8 +119,7 @@ impl Config {
     ///
     /// Fails unless the file is a valid configuration with an enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?
-            .require_address(path)
+        Self::from_text(path, &super::read_to_connect(path)?)?.require_address(path)
     }
 
     /// Rejects a packaged file that has not been configured yet: a host name is still `%%HSM_IP_ADDRESS%%`.

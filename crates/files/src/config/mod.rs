@@ -32,6 +32,9 @@ mod placeholder;
 mod relocation;
 mod warning;
 
+use std::path::Path;
+
+use crate::{ReadError, Text, limit, read_text_or_pipe, rehearsal, unreadable};
 pub use client::{ClientConfig, KeyConfig};
 pub use console::{Config, ConfigError, ServerConfig};
 pub use home::{Home, exec_directory};
@@ -40,3 +43,10 @@ pub use log::Log;
 pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
 pub use placeholder::PLACEHOLDER;
 pub use warning::{Warning, WarningKind};
+
+/// Reads the text of a client's configuration. A program that has escaped from a rehearsal could reach none of the
+/// servers, so it learns the reason here, before any attempt to connect.
+fn read_to_connect(path: &Path) -> Result<Text, ReadError> {
+    rehearsal::refuse_escaped().map_err(unreadable(path))?;
+    read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))
+}

@@ -13,7 +13,6 @@ use super::log::Log;
 use super::relocation::relocate;
 use super::warning::Warning;
 use super::{lenient, placeholder};
-use crate::{limit, read_text_or_pipe, unreadable};
 use protocol::message::{CLIENT_PORT, PORT};
 
 /// The contents of a Client SDK 5 configuration file. Unknown keys in `clusters` and `logging` cause a warning.
@@ -122,8 +121,7 @@ impl Pkcs11Config {
     ///
     /// Fails unless the file is a valid configuration with an enabled server in each cluster.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let config =
-            Self::from_text(path, &read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))?)?;
+        let config = Self::from_text(path, &super::read_to_connect(path)?)?;
         let servers = config.clusters().flat_map(|cluster| &cluster.servers).filter(|server| server.enable);
         let remedy = "its configure tool, such as `configure-pkcs11 -a IP`";
         placeholder::refuse(path, servers.map(|server| server.hostname.as_str()), remedy)?;

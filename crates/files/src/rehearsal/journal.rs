@@ -149,6 +149,7 @@ impl Journal {
 
     /// Returns the journal that must record a write of `path`, if any.
     fn open_for(path: &Path) -> io::Result<Option<Self>> {
+        super::refuse_escaped()?;
         // A program that has begun a rehearsal itself sends its commands' files to a scratch directory.
         let Some(rehearsal) = super::inherited().filter(|_| super::entered().is_none()) else {
             return Ok(None);

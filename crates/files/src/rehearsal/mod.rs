@@ -5,6 +5,7 @@
 //! connection to an original's address or control socket goes to the copy instead, and no other connection is made. So
 //! every tool and library behaves as it would in the real run.
 
+mod descent;
 pub mod journal;
 pub mod undo;
 
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access_log::canonical;
 use crate::{layout, limit};
+pub use descent::mark_descendants;
 
 /// The environment variable that gives child processes the rehearsal's directory.
 pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
@@ -26,6 +28,9 @@ pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
 const ROUTES: &str = "routes.json";
 
 const REFUSAL: &str = "a rehearsal changes no lasting cluster; do this outside `--rehearse`";
+
+const ESCAPED: &str = "refused, because this program runs within `hsmd exec --rehearse`, but lacks its variable \
+    CLOUDHSM_REHEARSAL; pass that variable on, as in `env -i CLOUDHSM_REHEARSAL=\"$CLOUDHSM_REHEARSAL\" PROGRAM`";
 
 /// The directory of the rehearsal that this program has started itself.
 static ENTERED: OnceLock<PathBuf> = OnceLock::new();
@@ -68,6 +73,15 @@ pub fn is_active() -> bool {
     directory().is_some()
 }
 
+/// Fails if this program runs within a rehearsal, but has lost [`VARIABLE`], and so would reach the real HSMs and files.
+///
+/// # Errors
+///
+/// The error names the variable.
+pub fn refuse_escaped() -> io::Result<()> {
+    if !is_active() && descent::is_marked() { Err(io::Error::other(ESCAPED)) } else { Ok(()) }
+}
+
 /// Returns the routes, or `None` outside a rehearsal. If the rehearsal has ended, there are none, so that a process
 /// that has outlived it reaches no HSM.
 #[must_use]
@@ -83,6 +97,7 @@ pub fn routes() -> Option<Vec<Route>> {
 ///
 /// In a rehearsal, fails for a lasting HSM that has no copy.
 pub fn stand_in_for(hsm: &Path) -> io::Result<PathBuf> {
+    refuse_escaped()?;
     let Some(routes) = routes() else { return Ok(hsm.to_owned()) };
     let resolved = hsm.canonicalize().ok();
     match routes.into_iter().find(|route| Some(&route.original) == resolved.as_ref()) {
@@ -97,6 +112,7 @@ pub fn stand_in_for(hsm: &Path) -> io::Result<PathBuf> {
 ///
 /// The error says why.
 pub fn refuse_lasting(path: &Path) -> io::Result<()> {
+    refuse_escaped()?;
     let is_outside = |own: &Path| !canonical(path).starts_with(own);
     if directory().is_some_and(is_outside) { Err(io::Error::other(REFUSAL)) } else { Ok(()) }
 }
@@ -110,7 +126,7 @@ pub fn refuse_file_of_lasting(file: &Path) -> io::Result<()> {
     let directory = crate::parent_directory(file);
     let has_hsm =
         || layout::present_hsm_directories(directory).iter().any(|hsm| hsm.join(layout::SETTINGS).exists());
-    if is_active() && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
+    if (is_active() || descent::is_marked()) && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
 }
 
 /// Returns the files that this program's commands would have written, if it had not begun a rehearsal.
