@@ -64,7 +64,7 @@ pub(crate) use script::{
 pub use script::{EchoedBy, Progress, Script};
 pub(crate) use signal_listener::{ENDING_SIGNALS, set_signal_handler};
 pub(crate) use signal_listener::{KEYBOARD_SIGNALS, Sender};
-pub(crate) use signals::{before_exit_by_signal, exit_by_signal, not_ignored};
+pub(crate) use signals::{before_exit_by_signal, exit_by_signal, exit_on_signals, not_ignored};
 pub(crate) use stream::{Stream, exit_with_usage, write_stdout};
 pub(crate) use terminal::{
     ModesGuard, Terminal, TerminalMode, are_hints_off, history_file, is_job_of_a_shell, make_safe_for_expect,

@@ -114,6 +114,11 @@ pub(crate) fn before_exit_by_signal(step: impl FnOnce() + Send + 'static) {
     LAST_STEPS.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(step));
 }
 
+/// Makes a signal end the program through [`exit_by_signal`], until another handler is set.
+pub(crate) fn exit_on_signals() -> io::Result<()> {
+    set_signal_handler(&not_ignored(&ENDING_SIGNALS), |signal, _| exit_by_signal(signal))
+}
+
 /// Terminates the program with the signal's default action. The kernel exempts the first process of a container (PID 1)
 /// from that action, so that process exits with 128 plus the signal's number instead.
 pub(crate) fn exit_by_signal(signal: i32) {

@@ -2,10 +2,9 @@
 
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::path::Path;
-use std::{env, io};
-
-use tempfile::TempDir;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{env, io, mem};
 
 use super::report::describe_leftovers;
 use crate::ui;
@@ -16,10 +15,15 @@ pub(super) const FILES: &str = "files";
 
 const PREFIX: &str = "cloudhsm-rehearsal-";
 
-/// A directory that is removed when this value is dropped, or a signal ends the program.
+/// The most attempts to remove the directory. On NFS, a directory with an open file never becomes empty.
+const MAX_REMOVALS: usize = 1000;
+
+/// The directory, while it exists. The lock is held while the directory is created or removed.
+static EXISTING: Mutex<Option<PathBuf>> = Mutex::new(None);
+
+/// A directory that is removed when this value is dropped, or a signal ends the program. A program has at most one.
 pub(super) struct Home {
-    path: std::path::PathBuf,
-    _directory: TempDir,
+    path: PathBuf,
     /// The lock tells the next rehearsal that this one is still running.
     _lock: File,
 }
@@ -28,21 +32,50 @@ impl Home {
     /// Creates the directory, and removes those that killed programs have left behind.
     pub(super) fn create() -> io::Result<Self> {
         remove_abandoned();
+        ui::before_exit_by_signal(|| {
+            let mut existing = existing();
+            remove(existing.take());
+            // The lock is never released. The main thread then cannot create the directory, or report the errors that
+            // its removal has caused, before the signal has ended the program.
+            mem::forget(existing);
+        });
+
+        let mut existing = existing();
         let directory =
             tempfile::Builder::new().prefix(PREFIX).permissions(Permissions::from_mode(0o700)).tempdir()?;
         let path = directory.path().canonicalize()?;
         let lock = File::open(&path)?;
         lock.lock()?;
         fs::create_dir(path.join(FILES))?;
-
-        let on_signal = path.clone();
-        // Loses nothing: the directory has only copies.
-        ui::before_exit_by_signal(move || drop(fs::remove_dir_all(on_signal)));
-        Ok(Self { path, _directory: directory, _lock: lock })
+        *existing = Some(directory.keep());
+        Ok(Self { path, _lock: lock })
     }
 
     pub(super) fn path(&self) -> &Path {
         &self.path
+    }
+}
+
+impl Drop for Home {
+    fn drop(&mut self) {
+        let mut existing = existing();
+        remove(existing.take());
+    }
+}
+
+fn existing() -> MutexGuard<'static, Option<PathBuf>> {
+    EXISTING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Removes a directory in which other threads may still create files. Once it is gone, they can create no more.
+fn remove(directory: Option<PathBuf>) {
+    let Some(directory) = directory else { return };
+    for _ in 0..MAX_REMOVALS {
+        // Loses nothing: the directory has only copies.
+        match fs::remove_dir_all(&directory) {
+            Err(error) if error.kind() == io::ErrorKind::DirectoryNotEmpty => {}
+            Ok(()) | Err(_) => return,
+        }
     }
 }
 

@@ -87,6 +87,10 @@ const MAX_PLAYS: usize = 4;
 impl HsmArguments {
     /// Reads the files that the arguments name.
     pub(super) fn load(&self, mode: CheckMode) -> Result<(Hsms, RehearsalEnd), ProgramError> {
+        // The run sets its own handler only later, and a signal must not leave the copies behind until then.
+        if self.rehearsal.rehearse {
+            ui::exit_on_signals()?;
+        }
         let mut configs = self.config.clone();
         let mut rehearsal = self.rehearsal.start(&mut configs)?;
         let source = match ConfigFiles::load(&configs, None)? {

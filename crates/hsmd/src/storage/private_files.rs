@@ -61,11 +61,13 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
         None => WriteError::Unwritable(dir.to_owned(), error),
     };
 
-    if durability == Durability::Durable {
-        files::rehearsal::refuse_lasting(dir).map_err(unwritable)?;
-    }
     let parent = parent(dir);
-    fs::create_dir_all(parent).map_err(unwritable)?;
+    // A temporary directory's parent is missing only if a signal has just had it removed, and it must not come back.
+    if durability == Durability::Durable {
+        files::rehearsal::refuse_lasting(dir)
+            .and_then(|()| fs::create_dir_all(parent))
+            .map_err(unwritable)?;
+    }
     // The new directory may replace an empty directory, but nothing else.
     // `components` removes a final slash, with which a plain file would seem absent.
     let exists = dir.components().as_path().exists();
