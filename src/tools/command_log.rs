@@ -33,15 +33,16 @@ pub struct CommandLog {
 }
 
 impl CommandLog {
-    /// Opens the file that `CLOUDHSM_COMMAND_LOG` names, if it is set. `program` and `config` are the tool and
-    /// its configuration file, for the line that begins the session.
+    /// Opens the file that `CLOUDHSM_COMMAND_LOG` names, if it is set, and this is no rehearsal. `program` and `config`
+    /// are the tool and its configuration file, for the line that begins the session.
     ///
     /// # Errors
     ///
     /// If the file cannot be opened for appending, or belongs to an HSM or a backup.
     pub fn open(program: &str, config: Option<&Path>) -> Result<Self, ReadError> {
         let path_in_variable = |name| env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
-        let Some(log) = path_in_variable("CLOUDHSM_COMMAND_LOG") else { return Ok(Self::default()) };
+        let log = path_in_variable("CLOUDHSM_COMMAND_LOG").filter(|_| !files::rehearsal::is_active());
+        let Some(log) = log else { return Ok(Self::default()) };
         files::check_not_store(&log).map_err(unreadable(&log))?;
         let file =
             OpenOptions::new().append(true).create(true).mode(0o600).open(&log).map_err(unreadable(&log))?;
