@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::{Args, ValueHint};
+use hsmd::faults::FaultSpec;
 
 use super::error::ProgramError;
 use super::help;
 use crate::hsms::ClusterPlan;
 use crate::hsms::dev::TypeArguments;
 use crate::hsms::rehearsal::{Rehearsal, RehearsalError};
-use crate::runner::{Preparation, Runner, RunnerError, SessionArguments};
+use crate::runner::{Preparation, Runner, RunnerError, SessionArguments, code};
 use crate::tools::kmu::Build;
 use crate::ui::{self, Output};
 
@@ -56,13 +57,21 @@ impl RehearsalArguments {
     }
 }
 
-/// Prints what the real run would change, if this is a rehearsal.
-pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output) {
-    match (rehearsal.map(|it| it.report(files::rehearsal::redirected_files())), output) {
-        (None, _) => {}
+/// Prints what the real run would change, if this is a rehearsal. The program is about to exit with `exit_code`.
+pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output, exit_code: u8) {
+    let Some(report) = rehearsal.map(|it| it.report(files::rehearsal::redirected_files())) else { return };
+    let outcome = match exit_code {
+        0 => "ok",
+        code::UNREACHED => "unreached",
+        code::PARTIAL => "partial",
+        _ => "failed",
+    };
+    match output {
         // If the write fails, `ui::exit` reports that when the program ends.
-        (Some(report), Output::Json) => drop(ui::write_stdout(format!("{}\n", report.record()).as_bytes())),
-        (Some(report), Output::Text) => ui::report(&report.text()),
+        Output::Json => {
+            drop(ui::write_stdout(format!("{}\n", report.record(exit_code == 0, outcome)).as_bytes()))
+        }
+        Output::Text => ui::report(&report.text()),
     }
 }
 
@@ -78,11 +87,20 @@ impl DevArguments {
     /// Starts or joins the test cluster, and prepares it. Returns `None` if the options ask for none.
     pub(super) fn start(&self) -> Result<Option<Runner>, RunnerError> {
         if !self.is_given() {
-            return self.preparation.must_be_empty().map(|()| None);
+            return self.check_preparation().map(|()| None);
         }
         let nodes = self.dev.and_then(|Size(nodes)| nodes);
         let plan = ClusterPlan::development(nodes, self.kind, self.dev_dir.as_deref());
         Runner::start(plan, &self.preparation).map(Some)
+    }
+
+    /// Fails if an option prepares a test cluster, but none is asked for.
+    pub(super) fn check_preparation(&self) -> Result<(), RunnerError> {
+        if self.is_given() { Ok(()) } else { self.preparation.must_be_empty() }
+    }
+
+    pub(super) fn faults(&self) -> &[FaultSpec] {
+        &self.preparation.faults
     }
 
     pub(super) fn is_given(&self) -> bool {

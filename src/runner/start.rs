@@ -69,7 +69,7 @@ impl Preparation {
         self.setup.as_deref().map(Setup::read).transpose()
     }
 
-    /// Rejects the options that only a test cluster supports.
+    /// Rejects the options that only a test cluster supports. `--rehearse` takes faults, too.
     ///
     /// # Errors
     ///
@@ -78,7 +78,7 @@ impl Preparation {
         let options = [
             ("--setup", self.setup.is_some()),
             ("--clone", self.clone.is_some()),
-            ("--fault", !self.faults.is_empty()),
+            ("--fault", !self.faults.is_empty() && files::rehearsal::entered().is_none()),
         ];
         let given = options.into_iter().find(|(_, is_given)| *is_given);
         given.map_or(Ok(()), |(option, _)| Err(RunnerError::NeedsDevelopment(option)))

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{Hsm, Key, User};
 use protocol::key::KeyHandle;
+use protocol::quorum::Service;
+use protocol::stored_certificate::{CertificateId, StoredCertificate};
 use protocol::user::{UserId, UserType};
 
 /// One change. Changes sort by their gravity, deletions first.
@@ -12,7 +14,7 @@ use protocol::user::{UserId, UserType};
 pub struct Change {
     pub action: Action,
     pub subject: Subject,
-    /// For a share, the name of the user. For [`Action::Changed`], what has changed. For a key that was created or
+    /// For a share, the name of the user. For a change, what has changed. For a key that was created or
     /// deleted, its owner. Otherwise this is empty.
     pub detail: String,
 }
@@ -22,6 +24,8 @@ pub struct Change {
 #[expect(missing_docs, reason = "the names say it")]
 pub enum Action {
     Deleted,
+    /// A change that no command can undo.
+    ChangedForGood,
     Unshared,
     Created,
     Shared,
@@ -35,6 +39,10 @@ pub enum Subject {
     User(String, UserType),
     /// A token key, with its label. That is the later label, unless the key was deleted.
     Key(KeyHandle, String),
+    /// A stored certificate, with its label and its `CKA_ID`. Only the last field is unique.
+    Certificate(String, Vec<u8>, CertificateId),
+    /// A trust anchor of mutual TLS, by its reference.
+    TrustAnchor(u32),
     /// Anything else, such as `the M values`.
     Setting(&'static str),
 }
@@ -48,22 +56,60 @@ impl Hsm {
         for id in ids {
             changes.extend(of_user(before.users.get(id), self.users.get(id)));
         }
+        // A key can also lose a user whom this HSM lacks, which only the key's record shows.
+        let is_changed = |handle: &KeyHandle| {
+            self.keys.token(*handle) != before.keys.token(*handle)
+                || self.records.of(*handle) != before.records.of(*handle)
+        };
         let handles: BTreeSet<_> =
-            self.keys.tokens().chain(before.keys.tokens()).map(|(handle, _)| handle).collect();
-        for handle in handles {
-            changes.extend(self.changes_of_key(before, *handle));
+            self.keys.tokens().chain(before.keys.tokens()).map(|(handle, _)| *handle).collect();
+        for handle in handles.into_iter().filter(is_changed) {
+            changes.extend(self.changes_of_key(before, handle));
         }
-        let has_other_certificates =
-            self.is_behind_in_certificates(before) || before.is_behind_in_certificates(self);
-        let settings = [
-            (self.m_values != before.m_values, "the M values"),
-            (self.mutual_tls != before.mutual_tls, "the settings of mutual TLS"),
-            (has_other_certificates, "the stored certificates"),
-        ];
-        let setting =
-            |name| Change { action: Action::Changed, subject: Subject::Setting(name), detail: String::new() };
-        changes.extend(names_of_true(settings).map(setting));
+        let ids: BTreeSet<_> = self.certificates.all.keys().chain(before.certificates.all.keys()).collect();
+        for id in ids {
+            let [old, new] = [before, self].map(|hsm| hsm.certificates.all.get(id).map(AsRef::as_ref));
+            changes.extend(of_certificate(*id, old, new));
+        }
+        changes.extend(self.changes_of_mutual_tls(before));
+        changes.extend(self.changes_of_m_values(before));
         changes
+    }
+
+    fn changes_of_mutual_tls(&self, before: &Self) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for (action, hsm, other) in [(Action::Deleted, before, self), (Action::Created, self, before)] {
+            let anchors = hsm.mutual_tls.trust_anchors.iter();
+            for anchor in anchors.filter(|anchor| !other.mutual_tls.trust_anchors.contains(anchor)) {
+                changes.push(Change {
+                    action,
+                    subject: Subject::TrustAnchor(anchor.reference),
+                    detail: String::new(),
+                });
+            }
+        }
+        if self.mutual_tls.is_enforced != before.mutual_tls.is_enforced {
+            changes.push(Change {
+                action: Action::Changed,
+                subject: Subject::Setting("the settings of mutual TLS"),
+                detail: if self.mutual_tls.is_enforced { "enforced" } else { "no longer enforced" }
+                    .to_owned(),
+            });
+        }
+        changes
+    }
+
+    fn changes_of_m_values(&self, before: &Self) -> impl Iterator<Item = Change> {
+        Service::ALL.into_iter().chain([Service::Cluster]).filter_map(move |service| {
+            let [old, new] = [before, self].map(|hsm| hsm.m_value(service).max(1));
+            let (action, note) = match old {
+                _ if old == new => return None,
+                1 => (Action::ChangedForGood, "; a quorum cannot be turned off"),
+                _ => (Action::Changed, ""),
+            };
+            let detail = format!("{} from {old} to {new}{note}", service.name());
+            Some(Change { action, subject: Subject::Setting("the M values"), detail })
+        })
     }
 
     fn changes_of_key(&self, before: &Self, handle: KeyHandle) -> Vec<Change> {
@@ -83,6 +129,12 @@ impl Hsm {
             changes.extend(old.map(|old| change(Action::Deleted, old, before.name_of(old.owner))));
             changes.extend(new.map(|new| change(Action::Created, new, self.name_of(new.owner))));
         }
+        if let Some(new) = new {
+            let old = kept.map(|(old, _)| &**old);
+            let lost = self.lost_quorum(handle, new, old.map(|old| (before, old)));
+            let details = lost.into_iter().chain(permanent_aspects_of(old, new).map(str::to_owned));
+            changes.extend(details.map(|detail| change(Action::ChangedForGood, new, detail)));
+        }
         // The users of a deleted key lose it too, which the operator may not expect.
         for (action, hsm, key, other) in [
             (Action::Unshared, before, old, kept.map(|(_, new)| new)),
@@ -95,6 +147,23 @@ impl Hsm {
             changes.extend(users.map(|id| change(action, labelled, hsm.name_of(*id))));
         }
         changes
+    }
+
+    /// Says what a key has too few users to approve, unless it had too few in its `earlier` state as well.
+    fn lost_quorum(&self, handle: KeyHandle, key: &Key, earlier: Option<(&Self, &Key)>) -> Option<String> {
+        let lacks_users = |hsm: &Self, key, service| {
+            hsm.required_m(service, handle).is_some_and(|m| hsm.user_count(handle, key) < m.into())
+        };
+        let is_lost = |service| {
+            lacks_users(self, key, service)
+                && !earlier.is_some_and(|(hsm, old)| lacks_users(hsm, old, service))
+        };
+        let effect = match (is_lost(Service::UseKey), is_lost(Service::ManageKey)) {
+            (true, _) => "becomes unusable",
+            (false, true) => "can never be shared, changed or wrapped again",
+            (false, false) => return None,
+        };
+        Some(format!("{effect}, because too few users remain for its quorum"))
     }
 
     pub(crate) fn name_of(&self, id: UserId) -> String {
@@ -121,7 +190,37 @@ fn of_user(old: Option<&User>, new: Option<&User>) -> Option<Change> {
     Some(Change { action, subject: Subject::User(user.name.as_str().to_owned(), user.user_type), detail })
 }
 
-/// Names what differs between two states of a key, apart from its shares.
+fn of_certificate(
+    id: CertificateId,
+    old: Option<&StoredCertificate>,
+    new: Option<&StoredCertificate>,
+) -> Option<Change> {
+    let (action, certificate) = match (old, new) {
+        _ if old == new => return None,
+        (Some(_), Some(new)) => (Action::Changed, new),
+        (Some(old), None) => (Action::Deleted, old),
+        (None, new) => (Action::Created, new?),
+    };
+    let subject = Subject::Certificate(certificate.label.clone(), certificate.id.clone(), id);
+    Some(Change { action, subject, detail: String::new() })
+}
+
+/// Names what has happened to a key for good. `old` is `None` for a new key.
+fn permanent_aspects_of(old: Option<&Key>, new: &Key) -> impl Iterator<Item = &'static str> {
+    let is_first_trust = new.shows_trust() && !old.is_some_and(Key::shows_trust);
+    let is_marked = is_first_trust || old.is_some_and(|old| old.marks() != new.marks());
+    let becomes_trusted = is_first_trust && new.attributes.trusted;
+    names_of_true([
+        (becomes_trusted, "becomes trusted, and never decrypts data again, even if the trust is withdrawn"),
+        (is_marked && !becomes_trusted, "never decrypts data again"),
+        (
+            old.is_some_and(|old| old.properties.unmodifiable != new.properties.unmodifiable),
+            "becomes unmodifiable",
+        ),
+    ])
+}
+
+/// Names what else differs between two states of a key, apart from its shares.
 fn aspects_of(old: &Key, new: &Key) -> Option<String> {
     let [old_rights, new_rights] = [old, new].map(|key| BTreeSet::from_iter(key.attributes.rights()));
     let label = (old.attributes.label != new.attributes.label)
@@ -130,12 +229,22 @@ fn aspects_of(old: &Key, new: &Key) -> Option<String> {
     let gained = new_rights.difference(&old_rights).map(|right| format!("gains {right}"));
     let others = [
         (old.attributes.id != new.attributes.id, "ID"),
-        ((old.m_value, old.properties.use_quorum) != (new.m_value, new.properties.use_quorum), "quorum"),
         (old.properties.templates != new.properties.templates, "templates"),
-        (old.properties.unmodifiable != new.properties.unmodifiable, "becomes unmodifiable"),
-        (old.marks() != new.marks(), "never decrypts data again"),
     ];
-    listed(label.into_iter().chain(lost).chain(gained).chain(names_of_true(others).map(str::to_owned)))
+    let m_values = |key: &Key| [key.properties.use_quorum.unwrap_or(key.m_value).max(1), key.m_value.max(1)];
+    let quorums =
+        [Service::UseKey, Service::ManageKey].into_iter().zip(m_values(old).into_iter().zip(m_values(new)));
+    let quorums = quorums
+        .filter(|(_, (old, new))| old != new)
+        .map(|(service, (old, new))| format!("M value of {} from {old} to {new}", service.name()));
+    listed(
+        label
+            .into_iter()
+            .chain(lost)
+            .chain(gained)
+            .chain(quorums)
+            .chain(names_of_true(others).map(str::to_owned)),
+    )
 }
 
 fn names_of_true<const COUNT: usize>(

@@ -352,13 +352,16 @@ impl Hsm {
     /// that all HSMs refuse alike.
     fn needs_any_of(&self, handle: KeyHandle, key: &Key, users: &[UserId]) -> bool {
         let falls_below = |m: u8| {
-            // The owner is always one of the key's users.
-            let count =
-                key.shared_with.len().saturating_add(self.missing_users(handle, key)).saturating_add(1);
+            let count = self.user_count(handle, key);
             let leaving = key.shared_with.iter().filter(|user| users.contains(user)).count();
             count >= m.into() && count.saturating_sub(leaving) < m.into()
         };
         [key.m_value].into_iter().chain(key.properties.use_quorum).filter(|m| *m > 1).any(falls_below)
+    }
+
+    /// Returns the number of a key's users: its owner, and those with a share, even if this HSM lacks them.
+    pub(super) fn user_count(&self, handle: KeyHandle, key: &Key) -> usize {
+        key.shared_with.len().saturating_add(self.missing_users(handle, key)).saturating_add(1)
     }
 
     /// Returns a hash of all token keys with their owners, sharing and M values. HSMs with the same keys have the same

@@ -43,6 +43,7 @@ mod keys;
 mod lost;
 mod masked;
 mod mutual_tls;
+mod original_logins;
 mod permission;
 mod persistence;
 mod policy;
@@ -93,7 +94,7 @@ pub use mutual_tls::MutualTlsChange;
 pub use protocol::restriction::{RESTRICTIONS, Restriction};
 pub use public_key::PublicKey;
 pub use quorum::QuorumKey;
-pub use replication::{MAX_TOMBSTONES, OfferedKey, Record, RecordHash, ReplicationOutcome, Stamper};
+pub use replication::{MAX_TOMBSTONES, OfferedKey, Record, RecordHash, ReplicationOutcome, Stamper, settle};
 pub use second_factor::Challenge;
 pub use session::SessionId;
 pub use stored::{EVENTS, SNAPSHOT, StoredFormatError};
@@ -109,6 +110,7 @@ pub use audit::{AuditedCommand, CommandCount, CountedRecord, KeyRecord};
 use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
 use key::MAX_SHARED;
 use keys::Keys;
+use original_logins::OriginalLogins;
 use quorum::MValues;
 use replication::{Recent, Records};
 use second_factor::Challenges;
@@ -162,6 +164,9 @@ pub struct Hsm {
     /// The challenges that sessions must sign as a second factor.
     #[serde(skip)]
     challenges: Challenges,
+    /// In a rehearsal's copy, the logins on the original. Restarting the copy does not end them.
+    #[serde(skip)]
+    original_logins: OriginalLogins,
 }
 
 /// The identity that distinguishes an HSM from all others; it never changes.
@@ -244,6 +249,7 @@ impl Hsm {
     #[expect(clippy::too_many_lines, reason = "a table with an arm for each event")]
     pub fn apply(&mut self, event: &Event) {
         self.sessions.note_login_record(event);
+        self.original_logins.note(event);
         match event {
             Event::Made(identity) => self.identity = identity.clone(),
             Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,
@@ -323,9 +329,9 @@ impl Hsm {
     /// the state `stored`, together with this HSM's open sessions and their keys.
     #[must_use]
     pub fn resumed(&self, stored: Self) -> Self {
-        let Self { fences, sessions, tokens, challenges, .. } = self.clone();
+        let Self { fences, sessions, tokens, challenges, original_logins, .. } = self.clone();
         let keys = stored.keys.with_session_keys_of(&self.keys);
-        let resumed = Self { keys, fences, sessions, tokens, challenges, ..stored };
+        let resumed = Self { keys, fences, sessions, tokens, challenges, original_logins, ..stored };
         // If the state differs from that in memory, the failed commit may have reached the disk after all. Its change
         // may have consumed a quorum token or a challenge, so all of those are dropped.
         if resumed == *self {
@@ -376,6 +382,7 @@ impl Hsm {
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),
+            original_logins: OriginalLogins::default(),
         }
     }
 

@@ -132,7 +132,7 @@ impl Hsm {
         Service::ALL.map(|service| (service, self.m_values.of(service).max(1))).to_vec()
     }
 
-    fn m_value(&self, service: Service) -> u8 {
+    pub(super) fn m_value(&self, service: Service) -> u8 {
         if service == Service::Cluster { self.mutual_tls.m_value } else { self.m_values.of(service) }
     }
 

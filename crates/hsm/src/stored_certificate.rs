@@ -26,7 +26,7 @@ const MAX_ID_LEN: usize = 128;
 /// All stored certificates of an HSM.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredCertificates {
-    all: OrdMap<CertificateId, Arc<StoredCertificate>>,
+    pub(super) all: OrdMap<CertificateId, Arc<StoredCertificate>>,
     /// How often each certificate was stored. An ID that is here but not in `all` belongs to a removed certificate. A
     /// snapshot stores this map separately.
     #[serde(skip)]

@@ -7,6 +7,7 @@
 mod home;
 mod report;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -19,16 +20,18 @@ use client::cluster::Dial;
 use files::rehearsal::{self, Route};
 use files::{Protection, os_error_text};
 use home::Home;
-use hsm::Hsm;
-use hsmd::faults::Injector;
+use hsm::{Hsm, settle};
+use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::provisioning::backup::{Backup, BackupError, key_file};
-use hsmd::provisioning::copy::{copy_hsm, unpack};
+use hsmd::provisioning::copy::{OriginalState, copy_hsm, unpack};
 use hsmd::provisioning::init::InitError;
 use hsmd::serving::run::{RunError, RunningHsm};
 use hsmd::storage::directory::{
     CONFIG, DirectoryError, hsm_directories, present_hsm_directories, read_settings,
 };
 use protocol::message::{CLIENT_PORT, PORT};
+
+use report::Server;
 
 use crate::ui::{self, plural::counted};
 pub(crate) use report::{Report, describe_leftovers};
@@ -45,6 +48,11 @@ struct Copy {
     running: RunningHsm,
     /// The original's state when it was copied.
     before: Hsm,
+    original: OriginalState,
+    /// Whether the original's settings let it exchange keys with the other members.
+    has_replication: bool,
+    /// The position of the original's cluster among the rehearsed clusters.
+    cluster: usize,
 }
 
 /// An error from starting or ending a rehearsal.
@@ -71,6 +79,8 @@ pub(crate) enum RehearsalError {
     Unpack(#[from] InitError),
     #[error("--rehearse: the copy of {} does not start: {error}", .hsm.display())]
     Start { hsm: PathBuf, error: RunError },
+    #[error("--fault {0}: {1}")]
+    Fault(String, InjectError),
     #[error(
         "--rehearse: no file was put back, because the list of written files cannot be read: {}\n\
          The earlier content of a replaced file NAME is beside it, in .before-rehearsal.NAME",
@@ -101,13 +111,16 @@ impl Rehearsal {
         let rehearsal = Self { copies, runtime, home };
         let routes = Vec::from_iter(rehearsal.copies.iter().map(|copy| copy.route.clone()));
         check_distinct(&routes)?;
+        for copy in rehearsal.copies.iter().filter(|copy| rehearsal.starts_down(copy)) {
+            rehearsal.inject(&FaultSpec::stopped(), [copy])?;
+        }
         rehearsal::enter(rehearsal.home.path(), &routes)?;
         Ok(rehearsal)
     }
 
-    /// Fails unless each of these servers has a copy. Then gives the copies the servers' numbers, and announces the
-    /// rehearsal. The other copies get the numbers that follow.
-    pub(crate) fn begin_with(&mut self, dials: &[Dial]) -> Result<(), RehearsalError> {
+    /// Fails unless each of these servers has a copy. Then gives the copies the servers' numbers, announces the
+    /// rehearsal, and injects the faults. The other copies get the numbers that follow.
+    pub(crate) fn begin_with(&mut self, dials: &[Dial], faults: &[FaultSpec]) -> Result<(), RehearsalError> {
         if let Some(dial) =
             dials.iter().find(|dial| !self.copies.iter().any(|copy| leads_to(dial, &copy.route)))
         {
@@ -120,7 +133,36 @@ impl Rehearsal {
             "REHEARSAL on throw-away copies of {}. The real HSMs do not change.",
             counted(self.copies.len(), "HSM")
         ));
+        for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
+            ui::report(&format!(
+                "Server {number} is stopped, so its copy starts as down; --fault 'server {number} is back' brings it back."
+            ));
+        }
+        for fault in faults {
+            self.inject(fault, &self.copies)?;
+            ui::report(&format!("FAULT ON PURPOSE: {fault}"));
+        }
         Ok(())
+    }
+
+    /// Returns whether a copy's original is stopped while another member runs. Nobody runs a script on a cluster that is
+    /// stopped as a whole, so such a cluster is rehearsed as running.
+    fn starts_down(&self, copy: &Copy) -> bool {
+        let is_stopped = |copy: &Copy| matches!(copy.original, OriginalState::Stopped);
+        is_stopped(copy)
+            && self.copies.iter().any(|other| other.cluster == copy.cluster && !is_stopped(other))
+    }
+
+    fn inject<'a>(
+        &self,
+        fault: &FaultSpec,
+        copies: impl IntoIterator<Item = &'a Copy>,
+    ) -> Result<(), RehearsalError> {
+        let injectors =
+            Vec::from_iter(copies.into_iter().map(|copy| Injector::of(&copy.running, self.runtime.handle())));
+        faults::inject(&injectors, fault, None)
+            .map(drop)
+            .map_err(|error| RehearsalError::Fault(fault.to_string(), error))
     }
 
     pub(crate) fn directory(&self) -> &Path {
@@ -135,9 +177,40 @@ impl Rehearsal {
     /// Returns what has changed on the copies so far. `files` are those that the real run would write.
     pub(crate) fn report(&self, files: Vec<PathBuf>) -> Report {
         let now = |copy: &Copy| self.runtime.block_on(copy.running.engine()?.snapshot());
-        let states =
-            self.copies.iter().map(|copy| (&copy.before, now(copy).unwrap_or_else(|| copy.before.clone())));
-        Report::new(&Vec::from_iter(states), files)
+        // The copies do not replicate, but the originals will, whether or not the script runs.
+        let before = self.settled(|copy| copy.before.clone());
+        let after = self.settled(|copy| now(copy).unwrap_or_else(|| copy.before.clone()));
+        let servers =
+            self.copies.iter().zip(before.into_iter().zip(after)).map(|(copy, (before, after))| Server {
+                before,
+                after,
+                are_logins_known: !matches!(copy.original, OriginalState::RunningEarlierRelease),
+            });
+        Report::new(&Vec::from_iter(servers), files)
+    }
+
+    /// Returns the `state` of each copy as it will be when replication has nothing left to do.
+    fn settled(&self, state: impl Fn(&Copy) -> Hsm) -> Vec<Hsm> {
+        let mut by_number = BTreeMap::new();
+        for cluster in BTreeSet::from_iter(self.copies.iter().map(|copy| copy.cluster)) {
+            let members =
+                Vec::from_iter(self.copies.iter().enumerate().filter(|(_, copy)| copy.cluster == cluster));
+            let mut states = Vec::from_iter(members.iter().map(|(_, copy)| state(copy)));
+            let pair = |one, other| members.get(one).zip(members.get(other));
+            settle(&mut states, |one, other| {
+                pair(one, other).is_some_and(|((_, one), (_, other))| one.pulls_from(other))
+            });
+            by_number.extend(members.iter().map(|(number, _)| *number).zip(states));
+        }
+        by_number.into_values().collect()
+    }
+}
+
+impl Copy {
+    /// Returns whether the original takes keys from another member's original, or will once both run.
+    fn pulls_from(&self, other: &Self) -> bool {
+        let is_paused = matches!(&self.original, OriginalState::Running(activity) if !activity.replicates);
+        self.has_replication && other.has_replication && !is_paused
     }
 }
 
@@ -199,7 +272,7 @@ fn copy_all(clusters: &[Vec<PathBuf>], home: &Path, runtime: &Runtime) -> Result
             std::fs::create_dir(&cluster)?;
             for (number, original) in hsms.iter().enumerate() {
                 let directory = cluster.join(format!("hsm{number}"));
-                copiers.push(scope.spawn(move || start_copy(original, directory, runtime)));
+                copiers.push(scope.spawn(move || start_copy(original, directory, index, runtime)));
             }
         }
         let joined = copiers.into_iter().map(thread::ScopedJoinHandle::join);
@@ -207,7 +280,12 @@ fn copy_all(clusters: &[Vec<PathBuf>], home: &Path, runtime: &Runtime) -> Result
     })
 }
 
-fn start_copy(original: &Path, copy: PathBuf, runtime: &Runtime) -> Result<Copy, RehearsalError> {
+fn start_copy(
+    original: &Path,
+    copy: PathBuf,
+    cluster: usize,
+    runtime: &Runtime,
+) -> Result<Copy, RehearsalError> {
     let settings = read_settings(original).map_err(BackupError::from)?;
     let listen = settings.listen;
     // The directory of a member on another host is only what that member once had. A backup says when that was.
@@ -217,8 +295,14 @@ fn start_copy(original: &Path, copy: PathBuf, runtime: &Runtime) -> Result<Copy,
     }
 
     let before = copy_hsm(original, &copy)?;
+    let state = OriginalState::of(original)?;
+    let logins = match &state {
+        OriginalState::Running(activity) => Some(activity.logins.as_slice()),
+        OriginalState::Stopped => Some([].as_slice()),
+        OriginalState::RunningEarlierRelease => None,
+    };
     let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let running = runtime.block_on(RunningHsm::start_temporary(&copy, Some(any_port)));
+    let running = runtime.block_on(RunningHsm::start_copy(&copy, any_port, logins));
     let running = running.map_err(|error| RehearsalError::Start { hsm: original.to_owned(), error })?;
 
     let own = settings.members.iter().filter(|member| member.node_id == before.identity().node_id);
@@ -234,7 +318,8 @@ fn start_copy(original: &Path, copy: PathBuf, runtime: &Runtime) -> Result<Copy,
         addresses.extend(Vec::from_iter(on_default_port.map(|(host, _)| (host.clone(), CLIENT_PORT))));
     }
     let route = Route { original: original.to_owned(), addresses, copy, socket: running.address };
-    Ok(Copy { route, running, before })
+    let has_replication = settings.follow_keys_seconds.is_some();
+    Ok(Copy { route, running, before, original: state, has_replication, cluster })
 }
 
 fn check_distinct(routes: &[Route]) -> Result<(), RehearsalError> {

@@ -1,8 +1,10 @@
 //! The report at the end of a rehearsal: what the real run would change.
 
 use std::collections::BTreeMap;
+use std::mem::{Discriminant, discriminant};
 use std::path::{Path, PathBuf};
 
+use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use crate::ui::plural::counted;
@@ -10,35 +12,60 @@ use crate::ui::sanitize::shown;
 use files::rehearsal::undo::Written;
 use hsm::Hsm;
 use hsm::changes::{Action, Change, Subject};
+use protocol::user::UserType;
 
-/// The number of lines for each kind of change in the text. The JSON has all changes.
+/// The number of lines in the text for each kind of change that can be undone. The JSON has all changes.
 const MAX_LINES: usize = 12;
+
+/// One server without and with the script, each when replication has nothing left to do.
+pub(super) struct Server {
+    pub(super) before: Hsm,
+    pub(super) after: Hsm,
+    /// Whether the original has told who is logged in. Otherwise its copy has assumed that everybody is.
+    pub(super) are_logins_known: bool,
+}
 
 pub(crate) struct Report {
     /// Each change, with the servers on which it was made.
     changes: BTreeMap<Change, Vec<usize>>,
+    /// Each login that would prevent a change, with the servers that have it.
+    logins: BTreeMap<Login, Vec<usize>>,
     server_count: usize,
     /// Whether the servers have different users, keys or certificates afterwards.
     would_differ: bool,
     files: Vec<PathBuf>,
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Login {
+    name: String,
+    user_type: UserType,
+    is_certain: bool,
+}
+
 impl Report {
-    /// Compares the earlier and the present state of each server.
-    pub(super) fn new(servers: &[(&Hsm, Hsm)], files: Vec<PathBuf>) -> Self {
+    /// Compares the two states of each server.
+    pub(super) fn new(servers: &[Server], files: Vec<PathBuf>) -> Self {
         let mut changes = BTreeMap::<_, Vec<_>>::new();
-        for (number, (before, now)) in servers.iter().enumerate() {
-            now.changes_since(before)
-                .into_iter()
-                .for_each(|change| changes.entry(change).or_default().push(number));
+        let mut logins = BTreeMap::<_, Vec<_>>::new();
+        for (number, Server { before, after, are_logins_known }) in servers.iter().enumerate() {
+            for change in after.changes_since(before) {
+                changes.entry(change).or_default().push(number);
+            }
+            for user in after.users_in_the_way(before) {
+                let name = user.name.as_str().to_owned();
+                let login = Login { name, user_type: user.user_type, is_certain: *are_logins_known };
+                logins.entry(login).or_default().push(number);
+            }
         }
         let is_behind = |one: &Hsm, other: &Hsm| {
             !one.keys_behind(other).is_empty() || one.is_behind_in_certificates(other)
         };
-        let would_differ = servers.array_windows().any(|[(_, one), (_, other)]| {
-            !one.differing_accounts(other).is_empty() || is_behind(one, other) || is_behind(other, one)
-        });
-        Self { changes, server_count: servers.len(), would_differ, files }
+        let would_differ =
+            servers.array_windows().any(|[Server { after: one, .. }, Server { after: other, .. }]| {
+                !one.differing_accounts(other).is_empty() || is_behind(one, other) || is_behind(other, one)
+            });
+        Self { changes, logins, server_count: servers.len(), would_differ, files }
     }
 
     /// Returns the report for standard error.
@@ -49,24 +76,31 @@ impl Report {
         }];
         let changes = Vec::from_iter(&self.changes);
         for alike in changes.chunk_by(|(one, _), (next, _)| kind(one) == kind(next)) {
-            lines.extend(summarized(alike.iter().map(|(change, servers)| self.line(change, servers))));
+            let is_permanent = alike.iter().any(|(change, _)| is_permanent(change));
+            let limit = if is_permanent { usize::MAX } else { MAX_LINES };
+            lines.extend(summarized(alike.iter().map(|(change, servers)| self.line(change, servers)), limit));
         }
         if self.would_differ {
             lines.push("Afterwards, the servers would differ; compareHSM shows how.".to_owned());
         }
         if !self.files.is_empty() {
             lines.push("It would write these files:".to_owned());
-            lines.extend(summarized(self.files.iter().map(|file| shown_path(file))));
+            lines.extend(summarized(self.files.iter().map(|file| shown_path(file)), MAX_LINES));
         }
+        lines.extend(self.logins.iter().map(|(login, servers)| login.warning(servers)));
         lines.join("\n")
     }
 
-    /// Returns the report as a record of `--output json`.
-    pub(crate) fn record(&self) -> Value {
+    /// Returns the report as a record of `--output json`, with the result of the whole script.
+    pub(crate) fn record(&self, is_ok: bool, outcome: &str) -> Value {
         let files = Vec::from_iter(self.files.iter().map(|file| file.to_string_lossy()));
         let changes = Vec::from_iter(self.changes.iter().map(|(change, servers)| row(change, servers)));
+        let logins = Vec::from_iter(self.logins.iter().map(|(Login { name, user_type, is_certain }, servers)| {
+            json!({ "user": user_json(name, *user_type), "servers": servers, "certain": is_certain })
+        }));
         json!({
-            "command": "rehearsal", "line": "", "scope": "global", "ok": true, "outcome": "ok", "servers": [], "text": [],
+            "command": "rehearsal", "line": "", "scope": "global", "ok": is_ok, "outcome": outcome, "servers": [],
+            "text": [], "blocking_logins": logins,
             "changes": changes, "servers_would_differ": self.would_differ, "files": files,
         })
     }
@@ -75,23 +109,44 @@ impl Report {
         let subject = match subject {
             Subject::User(name, user_type) => format!("user {name}({user_type})"),
             Subject::Key(handle, label) => format!("key {handle} {label:?}"),
+            Subject::Certificate(label, id, _) if id.is_empty() => format!("certificate {label:?}"),
+            Subject::Certificate(label, id, _) => {
+                format!("certificate {label:?} with ID {}", HEXLOWER.encode(id))
+            }
+            Subject::TrustAnchor(reference) => format!("trust anchor {reference}"),
             Subject::Setting(name) => (*name).to_owned(),
         };
         let (verb, link) = match action {
             Action::Deleted => ("DELETE", " of "),
+            Action::ChangedForGood => ("CHANGE", ": "),
             Action::Unshared => ("unshare", " from "),
             Action::Created => ("create", " of "),
             Action::Shared => ("share", " with "),
             Action::Changed => ("change", ": "),
         };
         let detail = if detail.is_empty() { String::new() } else { format!("{link}{detail}") };
-        let numbers = Vec::from_iter(servers.iter().map(usize::to_string)).join(",");
-        let place = match servers.len() {
-            count if count == self.server_count => String::new(),
-            1 => format!(" (only on server {numbers})"),
-            _ => format!(" (only on servers {numbers})"),
-        };
+        let is_everywhere = servers.len() == self.server_count;
+        let place =
+            if is_everywhere { String::new() } else { format!(" (only on {})", format_servers(servers)) };
         shown(&format!("{verb:8}{subject}{detail}{place}")).to_string()
+    }
+}
+
+impl Login {
+    fn warning(&self, servers: &[usize]) -> String {
+        let Self { name, user_type, is_certain } = self;
+        let servers = format_servers(servers);
+        if *is_certain {
+            format!(
+                "The real run would FAIL now, because {name}({user_type}) is logged in on {servers}. \
+                 First stop that client, or close its sessions in the script: closeSessions {user_type} {name}"
+            )
+        } else {
+            format!(
+                "The real run fails if {name}({user_type}) is logged in on {servers}. \
+                 That hsmd is of an earlier release, and tells who is logged in only after a restart."
+            )
+        }
     }
 }
 
@@ -112,34 +167,51 @@ fn shown_path(path: &Path) -> String {
     shown(&path.to_string_lossy()).into_owned()
 }
 
+/// Returns a phrase such as `server 1` or `servers 0,2`.
+fn format_servers(servers: &[usize]) -> String {
+    let numbers = Vec::from_iter(servers.iter().map(usize::to_string)).join(",");
+    format!("{} {numbers}", if servers.len() == 1 { "server" } else { "servers" })
+}
+
 /// Returns what the changes have in common that are summarized together.
-fn kind(change: &Change) -> (Action, bool) {
-    (change.action, matches!(change.subject, Subject::Key(..)))
+fn kind(change: &Change) -> (Action, Discriminant<Subject>) {
+    (change.action, discriminant(&change.subject))
+}
+
+fn is_permanent(change: &Change) -> bool {
+    matches!(change.action, Action::Deleted | Action::ChangedForGood)
 }
 
 /// Indents the first lines, and counts the rest.
-fn summarized(mut lines: impl ExactSizeIterator<Item = String>) -> Vec<String> {
-    let mut first = Vec::from_iter(lines.by_ref().take(MAX_LINES).map(|line| format!("  {line}")));
+fn summarized(mut lines: impl ExactSizeIterator<Item = String>, limit: usize) -> Vec<String> {
+    let mut first = Vec::from_iter(lines.by_ref().take(limit).map(|line| format!("  {line}")));
     first.extend((lines.len() > 0).then(|| format!("  … and {} more like these", lines.len())));
     first
 }
 
-fn row(Change { action, subject, detail }: &Change, servers: &[usize]) -> Value {
+fn row(change @ Change { action, subject, detail }: &Change, servers: &[usize]) -> Value {
     let (name, field) = match action {
         Action::Deleted => ("deleted", "owner"),
         Action::Unshared => ("unshared", "user_name"),
         Action::Created => ("created", "owner"),
         Action::Shared => ("shared", "user_name"),
-        Action::Changed => ("changed", "what"),
+        Action::Changed | Action::ChangedForGood => ("changed", "what"),
     };
     let mut fields = vec![("action", json!(name)), ("servers", json!(servers))];
     fields.extend(match subject {
-        Subject::User(name, user_type) => {
-            vec![("user", json!({ "type": user_type.to_string(), "name": name }))]
+        Subject::User(name, user_type) => vec![("user", user_json(name, *user_type))],
+        Subject::Certificate(label, id, _) => {
+            vec![("certificate", json!({ "label": label, "id": HEXLOWER.encode(id) }))]
         }
+        Subject::TrustAnchor(reference) => vec![("trust_anchor", json!(reference))],
         Subject::Key(handle, label) => vec![("key_handle", json!(handle.0)), ("label", json!(label))],
         Subject::Setting(name) => vec![("setting", json!(name))],
     });
     fields.extend((!detail.is_empty()).then(|| (field, json!(detail))));
+    fields.extend(is_permanent(change).then(|| ("permanent", json!(true))));
     Value::from_iter(fields)
+}
+
+fn user_json(name: &str, user_type: UserType) -> Value {
+    json!({ "type": user_type.to_string(), "name": name })
 }

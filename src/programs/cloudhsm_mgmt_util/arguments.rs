@@ -50,7 +50,7 @@ pub(super) struct Arguments {
     pub(super) subcommand: Option<Subcommands>,
 
     /// A cluster's directory, or a configuration file such as /opt/cloudhsm/etc/cloudhsm_mgmt_util.cfg; with several, their servers are numbered in order
-    #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone", "faults"])]
+    #[arg(group = "cluster", value_name = "CONFIG", conflicts_with_all = ["dev", "dev_dir", "hsm_type", "cluster_mode", "setup", "clone"])]
     #[arg(value_parser = config_argument::console_parser())]
     pub(super) config: Vec<PathBuf>,
 

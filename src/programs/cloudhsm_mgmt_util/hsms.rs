@@ -16,7 +16,7 @@ use crate::hsms::rehearsal::Rehearsal;
 use crate::hsms::{ClusterKind, ClusterPlan, Lifetime, StandingFaults};
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
-use crate::programs::options::{RehearsalArguments, Size, end_rehearsal, with_env};
+use crate::programs::options::{RehearsalArguments, Size, with_env};
 use crate::runner::{CheckMode, Guard, Policy, Preparation, Printed, Runner, SessionArguments, Setup};
 use crate::tools::kmu::Build;
 use crate::transcript::text_file::TextFile;
@@ -69,7 +69,9 @@ pub(super) struct RehearsalEnd(Option<Rehearsal>);
 
 impl Drop for RehearsalEnd {
     fn drop(&mut self) {
-        end_rehearsal(self.0.as_ref(), ui::Output::Text);
+        if let Some(rehearsal) = &self.0 {
+            ui::report(&rehearsal.report(files::rehearsal::redirected_files()).text());
+        }
     }
 }
 
@@ -95,7 +97,10 @@ impl HsmArguments {
         let mut rehearsal = self.rehearsal.start(&mut configs)?;
         let source = match ConfigFiles::load(&configs, None)? {
             Some(files) => {
-                rehearsal.as_mut().map(|it| it.begin_with(&files.runner().clusters.dials)).transpose()?;
+                rehearsal
+                    .as_mut()
+                    .map(|it| it.begin_with(&files.runner().clusters.dials, &[]))
+                    .transpose()?;
                 Source::Configured(files)
             }
             None => {

@@ -84,13 +84,17 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
     let mut configs = arguments.config.clone();
     let mut rehearsal = arguments.rehearsal.start(&mut configs)?;
+    arguments.dev.check_preparation()?;
     let files = ConfigFiles::load_for_session(&configs, discovery_limits)?;
     let runner = match &files {
         Some(files) => files.runner(),
         // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.
         None => dev::start(arguments)?,
     };
-    rehearsal.as_mut().map(|rehearsal| rehearsal.begin_with(&runner.clusters.dials)).transpose()?;
+    rehearsal
+        .as_mut()
+        .map(|rehearsal| rehearsal.begin_with(&runner.clusters.dials, arguments.dev.faults()))
+        .transpose()?;
 
     let session_arguments = arguments.session_arguments();
     let program = Program {
@@ -116,7 +120,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         // There is no exit code yet: the session goes on to read its commands.
         None
     });
-    end_rehearsal(rehearsal.as_ref(), arguments.output);
+    end_rehearsal(rehearsal.as_ref(), arguments.output, code);
     Ok(code)
 }
 

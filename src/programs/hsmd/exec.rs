@@ -21,7 +21,7 @@ use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use files::layout::CLUSTER_VARIABLE;
 use files::rehearsal::{mark_descendants, undo};
-use hsmd::faults::{self, FaultSpec, Injector};
+use hsmd::faults::FaultSpec;
 use hsmd::storage::directory::PKCS11_CONFIG;
 
 use super::child::Supervisor;
@@ -140,13 +140,11 @@ fn rehearse_program(
 ) -> Result<i32, HsmdError> {
     let mut supervisor = Supervisor::start()?;
     let mut rehearsal = Rehearsal::start(&mut named)?;
-    rehearsal.begin_with(&[])?;
+    rehearsal.begin_with(&[], faults)?;
     let unnoticed = if mark_descendants() { "" } else { "sudo, a cleared environment, " };
     report(&format!(
         "These escape the rehearsal: {unnoticed}ssh, containers, and what other programs do, such as mv and redirections."
     ));
-    let injectors = Injector::all_in(&rehearsal.first_cluster())?;
-    faults.iter().try_for_each(|fault| faults::inject(&injectors, fault, None).map(drop))?;
 
     let mut child = Command::new(program);
     let console_config = path::absolute(named.first().ok_or(RehearsalError::NoCluster)?)?;

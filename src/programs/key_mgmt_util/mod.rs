@@ -236,7 +236,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     let config = config.as_deref();
     let Target { runner, minimum_nodes, console_config } = open_target(arguments, config)?;
     if let Some(rehearsal) = &mut rehearsal {
-        rehearsal.begin_with(&runner.clusters.dials).map_err(ProgramError::from)?;
+        rehearsal.begin_with(&runner.clusters.dials, arguments.dev.faults()).map_err(ProgramError::from)?;
     }
     session.minimum_nodes.get_or_insert(minimum_nodes);
 
@@ -269,7 +269,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         None
     };
     let code = program.run(runner, begin);
-    end_rehearsal(rehearsal.as_ref(), Output::Text);
+    end_rehearsal(rehearsal.as_ref(), Output::Text, code);
     Ok(code)
 }
 

@@ -49,7 +49,7 @@ fn impossible_faults_are_refused() {
     let error = run(&mut kmu(&["--fault", "server 1 refuses"]), "").with_code(2);
     assert!(error.stderr.contains("--fault is for a development cluster"), "{}", error.stderr);
     let error = run(&mut console(&["/none", "--fault", "server 1 refuses"]), "").with_code(2);
-    assert!(error.stderr.contains("cannot be used with"), "{}", error.stderr);
+    assert!(error.stderr.contains("--fault is for a development cluster"), "{}", error.stderr);
 }
 
 /// The faults last only for this run, and do not damage the directories.

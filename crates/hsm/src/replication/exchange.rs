@@ -165,6 +165,9 @@ impl Hsm {
     /// is so if replication from that member would alter what a client sees.
     #[must_use]
     pub fn keys_behind(&self, other: &Self) -> BTreeSet<KeyHandle> {
+        if self.records == other.records {
+            return BTreeSet::new();
+        }
         let mut joined = self.records.clone();
         for (name, dots) in other.deleted_users() {
             if self.records.deleted_users.get(name) != Some(dots) {

@@ -13,6 +13,7 @@
 //! * `commands` turns a client's change into a join, and `stamper` draws the dots for that.
 //! * `exchange` offers records to another member, and joins those of another member.
 //! * `fence` keeps a late creation from bringing back a key that was changed or deleted.
+//! * `outlook` predicts the end of all exchanges, for the report of a rehearsal.
 //!
 //! # Limits
 //!
@@ -28,6 +29,7 @@ mod commands;
 mod exchange;
 mod fence;
 mod migrated;
+mod outlook;
 mod recent;
 mod record;
 mod records;
@@ -35,6 +37,7 @@ mod stamper;
 
 pub use exchange::{OfferedKey, ReplicationOutcome};
 pub(crate) use migrated::{Migrated, Version};
+pub use outlook::settle;
 pub use recent::MAX_TOMBSTONES;
 pub(crate) use recent::Recent;
 pub use record::{Record, RecordHash};

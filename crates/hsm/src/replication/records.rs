@@ -81,6 +81,18 @@ impl Records {
         self.unsettled.keys().copied()
     }
 
+    /// Returns the keys that members compare, and for which two HSMs may have different records.
+    pub(super) fn differing(&self, other: &Self) -> Vec<KeyRef> {
+        // Members usually agree, and comparing them in order is much faster than looking up each key.
+        if self.existing == other.existing && self.unsettled == other.unsettled {
+            return Vec::new();
+        }
+        let compared = |records: &Self| {
+            Vec::from_iter(records.existing().map(|(key, _)| key).chain(records.unsettled()))
+        };
+        [self, other].into_iter().flat_map(compared).filter(|key| self.get(*key) != other.get(*key)).collect()
+    }
+
     pub(crate) fn deleted_handles(&self) -> impl Iterator<Item = KeyHandle> {
         self.unsettled().chain(self.settled.iter().map(|(_, key, _)| key)).map(|key| key.handle)
     }

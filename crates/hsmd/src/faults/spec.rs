@@ -64,6 +64,18 @@ impl FaultKind {
     }
 }
 
+impl FaultSpec {
+    /// Returns the fault under which every server seems to be stopped, until it `is back`.
+    #[must_use]
+    pub fn stopped() -> Self {
+        Self {
+            text: "server all refuses".to_owned(),
+            server: None,
+            what: FaultKind::Connection(ConnectionFault::Refuses),
+        }
+    }
+}
+
 impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)

@@ -1,6 +1,7 @@
 //! Makes a throw-away copy of an HSM for a rehearsal. Unlike a clone, the copy has its original's identity and
 //! settings.
 
+use std::io;
 use std::path::Path;
 
 use super::backup::{Backup, BackupError, read_hsm};
@@ -8,6 +9,7 @@ use super::clone::write_cluster;
 use super::init::{InitError, Names};
 use super::restore::listen_address;
 use crate::engine::clock::Clock;
+use crate::serving::control::{self, Activity, ControlRequest};
 use crate::storage::directory::{
     CA, CERTIFICATE, CLUSTER_NAME, CSR, DirectoryError, FAMILY, HARDWARE, HARDWARE_SIGNED, KEY,
     MANUFACTURER_ROOT, MASTER, SETTINGS, STORE, read_settings,
@@ -22,6 +24,30 @@ use hsm::audit::AuditRecord;
 /// The files that an HSM may have besides its store and its settings.
 const FILES: [&str; 10] =
     [KEY, CERTIFICATE, CA, CSR, MASTER, FAMILY, MANUFACTURER_ROOT, HARDWARE, HARDWARE_SIGNED, CLUSTER_NAME];
+
+/// What the original of a copy is doing.
+#[expect(missing_docs, reason = "the names say it")]
+pub enum OriginalState {
+    Stopped,
+    Running(Activity),
+    /// The HSM runs in a daemon that was started before an upgrade, and does not tell its activity.
+    RunningEarlierRelease,
+}
+
+impl OriginalState {
+    /// Asks the HSM of a directory.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the HSM runs, but does not respond.
+    pub fn of(original: &Path) -> Result<Self, BackupError> {
+        match control::request(original, &ControlRequest::Activity) {
+            Ok(activity) => Ok(activity.map_or(Self::Stopped, Self::Running)),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(Self::RunningEarlierRelease),
+            Err(error) => Err(BackupError::Running(original.to_owned(), error)),
+        }
+    }
+}
 
 /// Copies a running or stopped HSM into the new directory `copy`, and returns its state. The copy begins a new audit
 /// log.

@@ -22,6 +22,7 @@ mod schedule;
 mod serve;
 mod view;
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -69,6 +70,8 @@ pub struct Replication {
     state: Mutex<ReplicationState>,
     /// Signals that `state` has been updated, so that the exchanges start over with the new peer group.
     changed: Notify,
+    /// Whether the HSM has begun its exchanges, which it never does under `--no-replication` or `--dev-dir`.
+    pub(crate) is_started: AtomicBool,
 }
 
 struct ReplicationState {
@@ -93,7 +96,15 @@ impl Replication {
         let certificates = certificates.clone();
         let name = certificates.manufacturer_root.0.clone();
         let state = Mutex::new(ReplicationState { name, members: members.to_vec(), group: None });
-        let replication = Self { identity, certificates, attester, interval, state, changed: Notify::new() };
+        let replication = Self {
+            identity,
+            certificates,
+            attester,
+            interval,
+            state,
+            changed: Notify::new(),
+            is_started: false.into(),
+        };
         // An update without a change creates the first peer group.
         replication.update(|_| ());
         replication

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::storage::store::audit::PruneError;
 use crate::storage::store::{self, StoreError};
 use hsm::Unlock;
 use hsm::audit::AuditHead;
+use protocol::user::UserId;
 
 /// A request on the control socket.
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,6 +53,17 @@ pub enum ControlRequest {
     StopDaemon(DaemonInfo),
     /// Asks whether the HSM is healthy. The response is an `Option<Ailment>`.
     Health,
+    /// Asks for the HSM's [`Activity`]. A daemon of release 2.0.0 closes the connection instead.
+    Activity,
+}
+
+/// What a snapshot does not tell about a running HSM.
+#[derive(Serialize, Deserialize)]
+pub struct Activity {
+    /// The users who are logged in.
+    pub logins: Vec<UserId>,
+    /// Whether the HSM pulls keys from other members, provided that its settings allow it.
+    pub replicates: bool,
 }
 
 /// How long a client waits for a response.
@@ -127,6 +140,10 @@ async fn handle(
         }
         ControlRequest::Prune(from, to) => encode(&prune(engine, from, to).await),
         ControlRequest::Health => encode(&health::examine(&*hsm.upgrade()?).await),
+        ControlRequest::Activity => {
+            let replicates = hsm.upgrade()?.replication.is_started.load(Ordering::Relaxed);
+            encode(&Activity { logins: engine.snapshot().await?.logged_in_users(), replicates })
+        }
         ControlRequest::DescribeDaemon => encode(&daemon.map(|daemon| &daemon.info)),
         ControlRequest::StopDaemon(meant) => {
             afterwards = daemon.filter(|daemon| daemon.info == meant).map(Daemon::stop_on_drop);

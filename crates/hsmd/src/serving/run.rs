@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -35,6 +36,7 @@ use hsm::LostObject;
 use protocol::Refusal;
 use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
+use protocol::user::UserId;
 use wire::Limits;
 use wire::listening::is_in_use;
 
@@ -156,6 +158,22 @@ impl RunningHsm {
     pub async fn start_temporary(directory: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
         let opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
         Self::serve(directory, opened, StartOptions { listen, ..StartOptions::default() }, None)
+    }
+
+    /// Like [`start_temporary`](Self::start_temporary), for a rehearsal's copy, which gets [its original's
+    /// logins](hsm::Hsm::set_original_logins).
+    ///
+    /// # Errors
+    ///
+    /// See [`start`](Self::start).
+    pub async fn start_copy(
+        directory: &Path,
+        listen: SocketAddr,
+        logins: Option<&[UserId]>,
+    ) -> Result<Self, RunError> {
+        let mut opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
+        opened.hsm.set_original_logins(logins);
+        Self::serve(directory, opened, StartOptions { listen: Some(listen), ..StartOptions::default() }, None)
     }
 
     fn serve(
@@ -295,6 +313,7 @@ impl RunningHsm {
     /// Members are contacted at the addresses in the settings, so they must be reachable there.
     pub fn start_replication(&self) {
         if let Some(shared) = self.shared.upgrade() {
+            shared.replication.is_started.store(true, Ordering::Relaxed);
             let replica = shared.replica();
             let gate = shared.gate.clone();
             tokio::spawn(self.stop.clone().run_until_cancelled_owned(async move {
