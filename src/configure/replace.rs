@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::ConfigTemplate;
 use crate::ui::sanitize::shell_argument;
+use files::rehearsal::{installed, journal};
 use files::{AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, unreadable};
 
 /// An error in reading or replacing a file.
@@ -62,6 +63,8 @@ pub(super) enum ChangeKind {
 /// A file's new contents, ready to replace the old.
 pub struct Replacement {
     path: PathBuf,
+    /// Where the file is written, which differs from `path` for an installed file in a rehearsal.
+    destination: PathBuf,
     is_new: bool,
     change: ChangeKind,
     /// `None` if the file already has the new text.
@@ -105,9 +108,17 @@ impl ConfigFile {
     /// Stages the new text, unless the file already has it.
     pub(super) fn replace_with(self, text: &str, change: ChangeKind) -> Result<Replacement, ReplaceError> {
         let is_unchanged = self.original.is_some() && text == self.text;
-        let staged = if is_unchanged { None } else { Some(self.stage(text)?) };
+        let unwritable = |error| ReplaceError::Unwritable(self.path.clone(), error);
+        let destination = if is_unchanged {
+            self.path.clone()
+        } else {
+            installed::path_to_write(&self.path).map_err(unwritable)?
+        };
+        let staged =
+            if is_unchanged { None } else { Some(self.stage(text, &destination).map_err(unwritable)?) };
         Ok(Replacement {
             path: self.path,
+            destination,
             is_new: self.original.is_none(),
             change,
             staged,
@@ -115,12 +126,11 @@ impl ConfigFile {
         })
     }
 
-    fn stage(&self, text: &str) -> Result<StagedFile, ReplaceError> {
+    fn stage(&self, text: &str, destination: &Path) -> io::Result<StagedFile> {
         let content = self.original.as_ref().map_or_else(|| text.into(), |original| original.encode(text));
-        files::check_not_store(&self.path)
-            .and_then(|()| files::rehearsal::journal::create_directories(parent_directory(&self.path)))
-            .and_then(|()| StagedFile::new(&self.path, &content, Readers::Everybody))
-            .map_err(|error| ReplaceError::Unwritable(self.path.clone(), error))
+        files::check_not_store(&self.path)?;
+        journal::create_directories(parent_directory(destination))?;
+        StagedFile::new(destination, &content, Readers::Everybody)
     }
 }
 
@@ -144,14 +154,14 @@ impl Replacement {
     ///
     /// Fails if the file cannot be written.
     pub fn commit(self) -> Result<Option<String>, ReplaceError> {
-        let Self { path, is_new, staged, removed, .. } = self;
+        let Self { path, destination, is_new, staged, removed, .. } = self;
         let Some(staged) = staged else { return Ok(None) };
 
         let unwritable = |error| ReplaceError::Unwritable(path.clone(), error);
         if is_new {
             let created = staged
                 .commit()
-                .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(NEW_FILE_MODE)));
+                .and_then(|()| fs::set_permissions(&destination, Permissions::from_mode(NEW_FILE_MODE)));
             return created.map(|()| None).map_err(unwritable);
         }
 

@@ -20,8 +20,8 @@ pub fn keep_copy(path: &Path) -> io::Result<Option<PathBuf>> {
     if_possible(journal::creating(&file, || back_up(&file, numbered_name)))
 }
 
-/// Like [`keep_copy`], for a file that [a report](crate::replace_report) replaces. The copy outlasts a rehearsal, as the
-/// report does.
+/// Like [`keep_copy`], for a file that [a report](crate::replace_report) replaces. The copy outlasts a rehearsal, as
+/// the report does.
 ///
 /// # Errors
 ///

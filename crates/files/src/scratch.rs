@@ -15,6 +15,7 @@ use std::time::SystemTime;
 use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
 
+use crate::rehearsal::installed;
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::report_warning;
 use crate::{
@@ -180,10 +181,12 @@ fn has_assumed_directory(path: &Path) -> bool {
         && parent_directory(path).try_exists().is_ok_and(|exists| !exists)
 }
 
-/// Returns where `path` is really read. That is the first of these that exists: its stand-in, the path itself, and the
-/// path within the fallback directory. If none exists, it is the path itself.
+/// Returns where `path` is really read. That is the first of these that exists: its stand-in, the stand-in of an
+/// [installed] file, the path itself, and the path within the fallback directory. If none exists, it is the path
+/// itself.
 pub(crate) fn path_to_read(path: &Path) -> PathBuf {
     let preferred = stand_in_if_written(path);
+    let preferred = installed::written_stand_in(&preferred).unwrap_or(preferred);
     match Protection::current().fallback.map(|directory| directory.join(path)) {
         Some(fallback) if !preferred.exists() && fallback.exists() => fallback,
         Some(_) | None => preferred,

@@ -135,7 +135,8 @@ impl Rehearsal {
         ));
         for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
             ui::report(&format!(
-                "Server {number} is stopped, so its copy starts as down; --fault 'server {number} is back' brings it back."
+                "Server {number} is stopped, so its copy starts as down; \
+                 --fault 'server {number} is back' brings it back."
             ));
         }
         for fault in faults {
@@ -145,8 +146,8 @@ impl Rehearsal {
         Ok(())
     }
 
-    /// Returns whether a copy's original is stopped while another member runs. Nobody runs a script on a cluster that is
-    /// stopped as a whole, so such a cluster is rehearsed as running.
+    /// Returns whether a copy's original is stopped while another member runs. Nobody runs a script on a cluster that
+    /// is stopped as a whole, so such a cluster is rehearsed as running.
     fn starts_down(&self, copy: &Copy) -> bool {
         let is_stopped = |copy: &Copy| matches!(copy.original, OriginalState::Stopped);
         is_stopped(copy)

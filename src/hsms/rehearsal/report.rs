@@ -45,7 +45,8 @@ struct Login {
 
 impl Report {
     /// Compares the two states of each server.
-    pub(super) fn new(servers: &[Server], files: Vec<PathBuf>) -> Self {
+    pub(super) fn new(servers: &[Server], mut files: Vec<PathBuf>) -> Self {
+        files.sort();
         let mut changes = BTreeMap::<_, Vec<_>>::new();
         let mut logins = BTreeMap::<_, Vec<_>>::new();
         for (number, Server { before, after, are_logins_known }) in servers.iter().enumerate() {

@@ -20,9 +20,9 @@ use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use files::layout::CLUSTER_VARIABLE;
-use files::rehearsal::{mark_descendants, undo};
+use files::rehearsal::{installed, mark_descendants, undo};
 use hsmd::faults::FaultSpec;
-use hsmd::storage::directory::PKCS11_CONFIG;
+use hsmd::storage::directory::{CA, CONFIG, PKCS11_CONFIG};
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
@@ -143,11 +143,18 @@ fn rehearse_program(
     rehearsal.begin_with(&[], faults)?;
     let unnoticed = if mark_descendants() { "" } else { "sudo, a cleared environment, " };
     report(&format!(
-        "These escape the rehearsal: {unnoticed}ssh, containers, and what other programs do, such as mv and redirections."
+        "These escape the rehearsal: {unnoticed}ssh, containers, and what other programs do, \
+         such as mv and redirections."
     ));
 
     let mut child = Command::new(program);
     let console_config = path::absolute(named.first().ok_or(RehearsalError::NoCluster)?)?;
+    // With these files, the copy's directory can stand for a configuration, as any cluster's directory can.
+    let beside_config = |name| (console_config.with_file_name(name), name);
+    for (file, name) in [(console_config.clone(), CONFIG), beside_config(PKCS11_CONFIG), beside_config(CA)] {
+        // Only a script that uses the file needs it, and is then told that it is missing.
+        let _ = fs::copy(file, rehearsal.first_cluster().join(name));
+    }
     child.args(arguments).envs([
         (files::rehearsal::VARIABLE, rehearsal.directory().to_owned()),
         (CLUSTER_VARIABLE, rehearsal.first_cluster()),
@@ -156,11 +163,13 @@ fn rehearse_program(
     ]);
     name_libraries(&mut child, rehearsal.directory())?;
 
+    installed::begin(rehearsal.directory())?;
     undo::begin(rehearsal.directory())?;
     let exit_code = run_program(&mut supervisor, program, &mut child);
     // The files come first, because printing blocks if nobody reads.
     let written = undo::end(rehearsal.directory()).map_err(RehearsalError::Journal)?;
-    report(&rehearsal.report(written.iter().map(|file| file.path.clone()).collect()).text());
+    let files = written.iter().map(|file| file.path.clone()).chain(installed::files(rehearsal.directory()));
+    report(&rehearsal.report(files.collect()).text());
     if let Some(warning) = describe_leftovers(&written) {
         report(&warning);
     }

@@ -6,10 +6,7 @@
 use std::env;
 use std::path::{self, Path, PathBuf};
 
-use crate::layout::{CLUSTER_VARIABLE, REPORT_FILE, present_hsm_directories};
-
-/// The directory of the files that AWS's tools read by default.
-const INSTALLED: &str = "/opt/cloudhsm/etc";
+use crate::layout::{CLUSTER_VARIABLE, INSTALLED, REPORT_FILE, present_hsm_directories};
 
 /// The cluster that a configuration file is meant for.
 #[derive(Clone, Debug, PartialEq, Eq)]

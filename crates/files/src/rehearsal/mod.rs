@@ -6,6 +6,7 @@
 //! every tool and library behaves as it would in the real run.
 
 mod descent;
+pub mod installed;
 pub mod journal;
 pub mod undo;
 
@@ -73,7 +74,7 @@ pub fn is_active() -> bool {
     directory().is_some()
 }
 
-/// Fails if this program runs within a rehearsal, but has lost [`VARIABLE`], and so would reach the real HSMs and files.
+/// Fails if this program runs within a rehearsal, but has lost [`VARIABLE`], and so would act for real.
 ///
 /// # Errors
 ///
