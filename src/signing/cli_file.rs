@@ -98,7 +98,7 @@ const MAX_FILE: u64 = 256 * 1024;
 impl DigestFile {
     pub(crate) fn write(path: &str, digests: impl Iterator<Item = Digest>) -> Result<(), CliFileError> {
         let value = |Digest(digest)| SignedValue { unsigned: BASE64.encode(&digest), signed: String::new() };
-        save(path, &Self { version: VERSION.to_owned(), tokens: digests.map(value).collect() })
+        save_to_sign(path, &Self { version: VERSION.to_owned(), tokens: digests.map(value).collect() })
     }
 
     pub(crate) fn load(path: &str) -> Result<Self, CliFileError> {
@@ -125,7 +125,7 @@ impl RegistrationFile {
             unsigned: BASE64.encode(digest(&SHA256, data).as_ref()),
             signed: String::new(),
         };
-        save(path, &Self { version: VERSION.to_owned(), tokens: vec![value; hsms] })
+        save_to_sign(path, &Self { version: VERSION.to_owned(), tokens: vec![value; hsms] })
     }
 
     /// Reads a file, and returns the registration token and its signature.
@@ -161,7 +161,7 @@ impl QuorumFile {
             token: BASE64.encode(digest(&SHA256, &data).as_ref()),
             signatures: Vec::new(),
         };
-        save(path, &file)
+        save_to_sign(path, &file)
     }
 
     pub(crate) fn load(path: &str) -> Result<Self, CliFileError> {
@@ -238,6 +238,10 @@ pub(super) fn must_be_free(path: &str) -> Result<(), CliFileError> {
         |_| read_text(path, MAX_FILE).is_ok_and(|text| is_cli_file(&text)) || token_file::load(path).is_ok();
     files::must_be_free(path, "a token file", is_token)
         .map_err(|error| CliFileError::Unwritable(path.to_owned(), error))
+}
+
+fn save_to_sign(path: &str, file: &impl Serialize) -> Result<(), CliFileError> {
+    save(path, file).inspect(|()| token_file::say_where(path))
 }
 
 pub(super) fn save(path: &str, file: &impl Serialize) -> Result<(), CliFileError> {

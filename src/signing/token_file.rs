@@ -1,7 +1,7 @@
 //! Reads and writes quorum token files. Such a file has one token from each HSM, concatenated, and the approvers sign
 //! it as a whole.
 
-use files::{self, AccessError, OverwriteError, Readers, pem_lines, read};
+use files::{self, AccessError, OverwriteError, Readers, pem_lines, read, shell_argument};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
 
 /// An error in loading a token file.
@@ -65,7 +65,21 @@ pub(crate) fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokens
 /// Fails if the file cannot be written.
 pub(crate) fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
-    Ok(files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?)
+    files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?;
+    say_where(path);
+    Ok(())
+}
+
+/// Says where a file to be signed really is, if a rehearsal has sent it to the scratch directory.
+pub(crate) fn say_where(path: &str) {
+    let place = files::path_for_others(path.as_ref());
+    if place.as_os_str() != path {
+        files::report_warning(&format!(
+            "In this rehearsal, {} is at {}; in another terminal, sign that file.",
+            shell_argument(path),
+            shell_argument(place)
+        ));
+    }
 }
 
 /// Returns whether a file has a PEM block. Only short files are checked, so the limit of 1024 bytes is ample.

@@ -51,7 +51,7 @@ pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use quoting::{shell_argument, single_quoted};
 pub use replace::{StagedFile, replace, replace_report};
-pub use scratch::{Protection, content_at_risk, is_private_der, with_scratch};
+pub use scratch::{Protection, content_at_risk, is_private_der, path_for_others, with_scratch};
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};

@@ -193,6 +193,13 @@ pub(crate) fn path_to_read(path: &Path) -> PathBuf {
     }
 }
 
+/// Returns where another program finds a file that a command of this program has written. That differs from `path` if
+/// this program has begun a rehearsal.
+#[must_use]
+pub fn path_for_others(path: &Path) -> PathBuf {
+    if crate::rehearsal::entered().is_some() { stand_in_if_written(path) } else { path.to_owned() }
+}
+
 /// Returns the file's stand-in if that has been written, and otherwise the path itself.
 fn stand_in_if_written(path: &Path) -> PathBuf {
     let (Rule::Scratch(directory) | Rule::Overlay(directory)) = Protection::current().rule else {

@@ -90,7 +90,7 @@ impl AuthFile {
         let digests = fetch_digests(session, command, scope, digest_request)?;
         AuthData::new(digests).write(path).map_err(|reason| cannot_write(path, &reason))?;
         session.console.print(&format!("Authentication data written to: \"{path}\"\n{HOW_TO_SIGN}"));
-        let file = shell_argument(path);
+        let file = shell_argument(files::path_for_others(path.as_ref()));
         session
             .console
             .advise(&format!("In another terminal: cloudhsm_mgmt_util sign --key <private key> {file}"));
