@@ -73,6 +73,9 @@ pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;
 
+/// The word that stands beside or above the prompt of a rehearsal.
+const REHEARSAL: &str = "REHEARSAL";
+
 /// The input and output of a session.
 ///
 /// A `Terminal` serves a person or an expect script, and assumes the latter until it has detected a person. A

@@ -11,7 +11,7 @@ use crate::ui::line_rules::is_spaced_comment;
 use crate::ui::type_ahead::{TypeAhead, unread_bytes};
 use crate::ui::{
     Audience, ConsoleInput, ConsoleOutput, Event, Input, InputKind, InputStatus, Message, NoEcho, Place,
-    Reader, Reply, StandardInput,
+    REHEARSAL, Reader, Reply, StandardInput,
 };
 use files::UnusualSpace;
 
@@ -126,7 +126,10 @@ impl<R: Read, W: Write> Script<R, W> {
     fn read_command_line(&mut self, prompt: &str) -> UnlessDirective<Input<String>> {
         self.watch_terminal(|it, waiting| it.before_command(waiting));
         self.progress.note_reading();
-        let input = self.read_command(prompt)?;
+        // Behind `| tee`, a person types the lines, and must not take a rehearsal for the real run.
+        let is_typed_rehearsal = self.echoed_by == EchoedBy::Terminal && files::rehearsal::is_active();
+        let marked = (is_typed_rehearsal && !prompt.is_empty()).then(|| format!("[{REHEARSAL}]\n{prompt}"));
+        let input = self.read_command(marked.as_deref().unwrap_or(prompt))?;
         self.command_line_number = self.line_number;
         self.is_quitting = matches!(&input, Input::Given(line) if self.is_quit(line));
         self.note_progress(&input);

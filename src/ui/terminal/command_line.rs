@@ -8,7 +8,7 @@ use unicode_width::UnicodeWidthStr;
 use super::Terminal;
 use super::typed_line::{Echo, TypedLine};
 use super::typing::{ESCAPE, TAB, TypingEnd};
-use crate::ui::Input;
+use crate::ui::{Input, REHEARSAL};
 
 impl Terminal {
     /// Reads one line of a command. `begun` has the command's earlier lines, if any.
@@ -100,8 +100,6 @@ impl Terminal {
         Some(if self.tty.is_lost() { Input::Ended } else { input })
     }
 }
-
-const REHEARSAL: &str = "REHEARSAL";
 
 /// The Device Status Report (DSR) query.
 const STATUS_QUERY: &str = "\x1b[5n";
