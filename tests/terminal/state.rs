@@ -1,7 +1,7 @@
 //! With line editing, the login and the servers that are down stand beside the prompt until the line ends.
 
 use testutils::cluster::Cluster;
-use testutils::process::PROMPT;
+use testutils::process::{PROMPT, quoted};
 use testutils::terminal::Session;
 
 use crate::LEFT;
@@ -132,4 +132,17 @@ fn a_rehearsal_is_named_beside_the_unchanged_prompt() {
     session.send("loginHSM CO admin password1\r");
     session.wait_for_state(PROMPT, "REHEARSAL admin(CO)");
     session.wait_until(|output| output.ends_with(&format!("\r\n{PROMPT}")));
+}
+
+#[test]
+fn a_rehearsal_is_named_above_every_prompt_behind_tee() {
+    let cluster = Cluster::populated(1);
+    let line = format!(
+        "{} --rehearse | tee /dev/null",
+        cluster.console().iter().map(quoted).collect::<Vec<_>>().join(" ")
+    );
+    let mut session = Session::start(&["sh".to_owned(), "-c".to_owned(), line], "xterm");
+    session.wait_for(&format!("\n[REHEARSAL]\r\n{PROMPT}"));
+    session.send("listUsers\r");
+    session.wait_for(&format!("\n[REHEARSAL]\r\n{PROMPT}"));
 }

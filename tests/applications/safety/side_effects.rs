@@ -196,8 +196,8 @@ fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
         ends 1 'use a token key' key_mgmt_util prod scriptfile of_session
         cmp original.pem key.pem
 
-        ends 0 'renamed to key-old.pem' hsmd exec --rehearse prod -- key_mgmt_util prod scriptfile migration
-        cmp original.pem key-old.pem
+        ends 0 'It would write these files' hsmd exec --rehearse prod -- key_mgmt_util prod scriptfile migration
+        cmp original.pem key.pem
 
         # A rehearsal still predicts the refusal for another key, and a test cluster keeps a key in DER, too.
         kmu genECCKeyPair -i 2 -l pair

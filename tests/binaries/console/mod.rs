@@ -19,7 +19,7 @@ mod password_files;
 mod quiet;
 mod quorum_and_mfa;
 mod request_counts;
-mod script;
+pub(crate) mod script;
 mod second_run;
 mod several_sources;
 mod startup;

@@ -369,7 +369,7 @@ fn play(cluster: &Cluster, arguments: &[&str], input: &str) -> Exited {
 }
 
 /// Parses the output's lines, and validates each against the schema.
-fn objects(exited: &Exited) -> Vec<Value> {
+pub(crate) fn objects(exited: &Exited) -> Vec<Value> {
     let mut validator = clean_command("python3");
     let wrong = run(validator.args(["-c", VALIDATE, "schema/output.schema.json"]), &exited.stdout);
     assert_eq!((wrong.stdout.as_str(), wrong.stderr.as_str()), ("", ""), "{}", exited.stdout);

@@ -5,9 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 
 use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
+use testutils::privileges::may_unshare;
+use testutils::process::wait_until;
 use testutils::process::{PROMPT, Process, utf8};
 
-use super::{OFFICER, changes, feed};
+use super::{CONSOLE, EXEC, OFFICER, changes, command, feed, files_beside, write_script};
 
 const AUDIT: &str = "hsmd audit cluster --json";
 const CHECKSUMS: &str = "find cluster -type f | sort | xargs cksum";
@@ -30,6 +32,7 @@ const HARM: &str = r#"
     configure -a 127.0.0.1 --cmu-config "$CLOUDHSM_CONSOLE_CONFIG"
     hsmd cluster clone cluster cluster/west
     hsmd backup cluster cluster/saved
+    timeout 5 hsmd service --dir account --listen 127.0.0.1:0
     true"#;
 
 #[test]
@@ -42,12 +45,94 @@ fn no_tool_under_exec_reaches_the_real_cluster() {
         let before = feed(&cluster, observation, "").with_code(0).stdout;
         let log = feed(&cluster, "hsmd exec --rehearse cluster -- sh harm.sh", "").with_code(0).stderr;
         assert_eq!(changes(&log), expected, "{log}");
+        assert!(!cluster.path("../account").exists());
         assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before);
 
         if observation == AUDIT {
             cluster.play("listUsers\n").with_code(0);
             (0..2).for_each(|node| cluster.stop(node));
         }
+    }
+}
+
+#[test]
+fn no_tool_escapes_with_a_cleared_environment() {
+    let mut cluster = Cluster::populated(2);
+    fs::write(cluster.path("../harm.sh"), HARM.replace("mkdir elsewhere;", "")).unwrap();
+    feed(&cluster, "mkdir elsewhere", "").with_code(0);
+    let clear = r#"env -i PATH="$PATH" CLOUDHSM_CONSOLE_CONFIG="$CLOUDHSM_CONSOLE_CONFIG" sh harm.sh"#;
+    let mut lines = vec![
+        clear.to_owned(),
+        // `sudo` may reset the limits, too.
+        format!("ulimit -S -m unlimited; {clear}"),
+        format!(r#"(while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; {clear}) &"#),
+    ];
+    if may_unshare(&["--mount"]) {
+        lines.push(format!("unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /proc; {clear}'"));
+    }
+
+    for observation in [AUDIT, CHECKSUMS] {
+        let before = feed(&cluster, observation, "").with_code(0).stdout;
+        for line in &lines {
+            write_script(&cluster, line);
+            let log = feed(&cluster, &format!("{EXEC} sh script"), "").with_code(0).stderr;
+            assert!(log.contains("lacks its variable CLOUDHSM_REHEARSAL"), "{line}\n{log}");
+            assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before, "{line}");
+            assert!(!cluster.path("../account").exists());
+        }
+        if observation == AUDIT {
+            cluster.play("listUsers\n").with_code(0);
+            (0..2).for_each(|node| cluster.stop(node));
+        }
+    }
+}
+
+#[test]
+fn a_cleared_environment_works_with_the_variable_or_outside_the_rehearsal() {
+    let cluster = Cluster::populated(1);
+    let clear = r#"env -i PATH="$PATH""#;
+    let script = |name| format!("{OFFICER}createUser CU {name} password1\n");
+    write_script(&cluster, &format!(r#"{clear} CLOUDHSM_REHEARSAL="$CLOUDHSM_REHEARSAL" {CONSOLE}"#));
+    let mut rehearsal = Process::start(&mut command(&cluster, &format!("{EXEC} sh script")));
+    rehearsal.wait_for(PROMPT);
+
+    feed(&cluster, &format!("{clear} {CONSOLE}"), &script("dave")).with_code(0);
+    feed(&cluster, &format!("hsmd exec -- {clear} {CONSOLE}"), &script("erin")).with_code(0);
+    if may_unshare(&["--mount"]) {
+        let without_proc =
+            format!("unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /proc; {CONSOLE}'");
+        feed(&cluster, &without_proc, &script("frank")).with_code(0);
+    }
+
+    rehearsal.send(&script("dave"));
+    assert_eq!(changes(&rehearsal.end().with_code(0).stderr), ["create  user dave(CU)"]);
+}
+
+#[test]
+fn the_command_log_has_no_rehearsal() {
+    let cluster = Cluster::populated(1);
+    for line in [format!("{CONSOLE} --rehearse"), format!("{EXEC} {CONSOLE}")] {
+        feed(&cluster, &format!("CLOUDHSM_COMMAND_LOG=log {line}"), OFFICER).with_code(0);
+        assert!(!files_beside(&cluster).contains_key("log"), "{line}");
+    }
+}
+
+#[test]
+fn a_signal_during_the_copying_leaves_no_copy() {
+    let cluster = Cluster::populated(3);
+    feed(&cluster, "echo 'aws-cloudhsm>quit' > quit.transcript; echo quit > quit.txt", "").with_code(0);
+    let homes = || Vec::from_iter(fs::read_dir(cluster.path("../tmp")).unwrap().map(|it| it.unwrap().path()));
+    // The copying now waits for this member, while the others' copies are written.
+    cluster.signal(2, "-STOP");
+
+    for arguments in ["check --config cluster quit.transcript", "record --config cluster quit.txt", "cluster"]
+    {
+        let line = format!("exec env --default-signal cloudhsm_mgmt_util {arguments} --rehearse");
+        let mut process = Process::start(&mut command(&cluster, &line));
+        wait_until(|| homes().iter().any(|home| home.join("copy0/hsm0/master.key").exists()));
+        process.signal("-TERM");
+        let exited = process.wait();
+        assert!(exited.signal.is_some() && homes().is_empty(), "{arguments}: {}", exited.stderr);
     }
 }
 

@@ -1,9 +1,11 @@
 //! A rehearsal prints what the real run then prints, and ends with its exit code.
 
 use testutils::cluster::Cluster;
+use testutils::process::{Process, hsmd, utf8};
 use testutils::random::{SeededRandom, seed};
 
-use super::{ALICE, KMU_ALICE, OFFICER, changes, feed};
+use super::random::replicating_cluster;
+use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed};
 use crate::daemon::clone::change_keys_on;
 
 /// Rehearses a script, runs it for real, and returns the rehearsal's standard error.
@@ -83,8 +85,89 @@ fn each_copy_has_the_drift_of_its_hsm_even_if_that_is_stopped() {
     assert_eq!(changes(&log), ["Afterwards, the servers would differ; compareHSM shows how."]);
 
     let real = feed(&cluster, "cloudhsm_mgmt_util cluster", &script).stdout;
-    cluster.stop(1);
+    (0..2).for_each(|node| cluster.stop(node));
     assert_eq!(feed(&cluster, "cloudhsm_mgmt_util cluster --rehearse", &script).stdout, real);
+}
+
+#[test]
+fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
+    let mut cluster = Cluster::populated(2);
+    cluster.stop(1);
+    let script = format!("{OFFICER}createUser CU dave password1\n");
+
+    let log = assert_predicted(&cluster, CONSOLE, &script);
+    assert!(log.contains("Server 1 is stopped") && changes(&log).is_empty(), "{log}");
+    feed(&cluster, &format!("{EXEC} {CONSOLE}"), &script).with_code(3);
+
+    let fault = "--fault 'server 1 is back'";
+    for (line, first_line) in [
+        (format!("{CONSOLE} --rehearse {fault}"), ""),
+        (format!("hsmd exec --rehearse cluster {fault} -- {CONSOLE}"), ""),
+        (format!("{CONSOLE} --rehearse --allow-unreachable"), "#! server 1 is back\n"),
+    ] {
+        let log = feed(&cluster, &line, &format!("{first_line}{script}")).with_code(0).stderr;
+        assert_eq!(changes(&log), ["create  user dave(CU)"], "{line}");
+    }
+    let script = format!("{KMU_ALICE}deleteKey -k 6\n");
+    let log =
+        feed(&cluster, &format!("key_mgmt_util cluster --rehearse {fault}"), &script).with_code(0).stderr;
+    assert_eq!(changes(&log), ["DELETE  key 6 \"first\" of alice"]);
+}
+
+#[test]
+fn a_login_that_the_script_does_not_first_close_is_reported() {
+    let cluster = Cluster::populated(2);
+    let mut application = cluster.at_prompt();
+    application.command("loginHSM CU bob password1");
+    let [delete, change, close] =
+        ["deleteUser CU bob\n", "changePswd CU bob password2\n", "closeSessions CU bob\n"];
+
+    for (lines, fails) in [
+        (delete.to_owned(), true),
+        (format!("{change}{close}"), true),
+        ("changePswd CU alice password2\n".to_owned(), false),
+        (format!("{close}{delete}"), false),
+    ] {
+        // The real run must not reach a `closeSessions` below its failure, which would end the login too early.
+        let console = format!("{CONSOLE} --on-error stop --on-refusal abort");
+        let script = format!("{OFFICER}{lines}");
+        let log = feed(&cluster, &format!("{console} --rehearse"), &script).with_code(0).stderr;
+        assert_eq!(
+            log.contains("would FAIL now, because bob(CU) is logged in on servers 0,1"),
+            fails,
+            "{log}"
+        );
+        assert_eq!(log.contains("FAIL"), fails, "{log}");
+        feed(&cluster, &console, &script).with_code(fails.into());
+    }
+}
+
+#[test]
+fn the_report_has_what_replication_will_spread() {
+    let cluster = replicating_cluster();
+    feed(&cluster, CONSOLE, &format!("{ALICE}shareKey 6 bob 1\n")).with_code(0);
+    let script = format!("{ALICE}server 0\nshareKey 6 bob 0\nsetAttribute 7 3 renamed\n");
+
+    let log = feed(&cluster, &format!("{CONSOLE} --rehearse"), &script).stderr;
+
+    assert_eq!(
+        changes(&log),
+        ["unshare key 6 \"first\" from bob", "change  key 7 \"renamed\": label was \"kek\""]
+    );
+}
+
+#[test]
+fn nothing_spreads_under_a_daemon_that_does_not_replicate() {
+    let mut cluster = replicating_cluster();
+    (0..3).for_each(|node| cluster.stop(node));
+    let daemon = Process::start(&mut hsmd(&["run", utf8(&cluster.path("")), "--no-replication"]));
+    daemon.wait_until_ready();
+
+    let log =
+        feed(&cluster, &format!("{CONSOLE} --rehearse"), &format!("{ALICE}server 0\nshareKey 6 bob 1\n"))
+            .stderr;
+
+    assert_eq!(changes(&log)[0], "share   key 6 \"first\" with bob (only on server 0)");
 }
 
 #[test]

@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
+use testutils::needs;
 
-use super::{ALICE, KMU_ALICE, OFFICER, changes, feed};
-
-const CONSOLE: &str = "cloudhsm_mgmt_util cluster --yes";
+use super::approvals::register_officers;
+use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed, write_script};
+use crate::console::script::objects;
 
 #[test]
 fn the_offboarding_of_a_person_is_reported_and_then_runs_alike() {
@@ -28,7 +29,7 @@ fn the_offboarding_of_a_person_is_reported_and_then_runs_alike() {
         "unshare key 7 \"bobs\" from alice",
     ];
     assert_eq!(changes(&rehearsed.stderr), expected);
-    assert!(rehearsed.stderr.contains("sudo") && !rehearsed.stderr.contains("taken123"));
+    assert!(rehearsed.stderr.contains("ssh") && !rehearsed.stderr.contains("taken123"));
     assert_eq!(feed(&cluster, "sh -e offboard.sh", "").with_code(0).stdout, rehearsed.stdout);
 }
 
@@ -92,21 +93,89 @@ fn files_go_to_a_scratch_directory_but_fail_where_the_real_ones_would() {
 }
 
 #[test]
-fn under_exec_the_files_are_really_written_and_listed() {
+fn no_deletion_is_summarized() {
     let cluster = Cluster::populated(1);
-    let script =
-        "key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p password1 extractMaskedObject -o 6 -out masked
-        hsmd backup cluster saved; hsmd check-backup saved; hsmd cluster bundle cluster bundle";
+    let for_keys =
+        |line: &str| KMU_ALICE.to_owned() + &(10..30).map(|n| format!("{line} key{n}\n")).collect::<String>();
+    feed(&cluster, "key_mgmt_util cluster", &for_keys("genSymKey -t 31 -s 32 -l")).with_code(0);
 
     let log =
-        feed(&cluster, &format!("hsmd exec --rehearse cluster -- sh -ec '{script}'"), "").with_code(0).stderr;
+        feed(&cluster, "key_mgmt_util cluster --rehearse", &for_keys("deleteKey -k")).with_code(0).stderr;
 
-    let names: Vec<_> = changes(&log)[1..].iter().map(|path| path.rsplit('/').next().unwrap()).collect();
-    assert_eq!(names[..4], ["masked", "saved.key", "saved", "customerCA.crt"]);
-    assert!(names[..3].iter().all(|name| cluster.path("..").join(name).exists()));
-    assert!(log.contains("saved can be read only in a rehearsal"), "{log}");
-    let refusal = feed(&cluster, "hsmd restore restored saved", "").with_code(1).stderr;
-    assert!(refusal.contains("saved: made in a rehearsal"), "{refusal}");
+    assert_eq!(changes(&log)[19..], ["DELETE  key 26 \"key29\" of alice"]);
+}
+
+#[test]
+fn what_cannot_be_undone_is_named_in_capitals() {
+    let cluster = Cluster::populated(2);
+    register_officers(&cluster);
+    let keys = "genSymKey -t 31 -s 32 -l root -u 4 -m_value 2\ngenSymKey -t 31 -s 32 -l kek -nex\n";
+    feed(&cluster, "key_mgmt_util cluster", &format!("{KMU_ALICE}{keys}")).with_code(0);
+    let script = format!("{OFFICER}deleteUser CU bob -abandonKeys\nsetAttribute 8 134 1\nsetMValue 3 2\n");
+
+    let log = feed(&cluster, &format!("{CONSOLE} --rehearse"), &script).with_code(0).stderr;
+
+    let expected = [
+        "DELETE  user bob(CU)",
+        "CHANGE  key 7 \"root\": becomes unusable, because too few users remain for its quorum",
+        "CHANGE  key 8 \"kek\": becomes trusted, and never decrypts data again, even if the trust is withdrawn",
+        "CHANGE  the M values: USER_MGMT from 1 to 2; a quorum cannot be turned off",
+        "unshare key 7 \"root\" from bob",
+    ];
+    assert_eq!(changes(&log)[..5], expected, "{log}");
+}
+
+#[test]
+fn each_deleted_certificate_is_named() {
+    needs!("pkcs11-tool");
+    let cluster = Cluster::populated(1);
+    cluster.configure_applications(|entry| entry["options"]["enable_certificate_storage"] = json!(true));
+    let script = r#"export CLOUDHSM_CONFIG_FILENAME=cluster/cloudhsm-pkcs11.cfg CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1
+        tool() { pkcs11-tool --module "$module" --login --pin alice:password1 --type cert "$@"; }
+        module=$(hsmd exec -- printenv PKCS11_MODULE_PATH)
+        if [ "$1" = store ]; then
+            openssl x509 -in cluster/customerCA.crt -outform DER -out der
+            for id in 01 02 03; do tool --write-object der --label web --id $id; done
+            cloudhsm-cli cluster mtls register-trust-anchor --path cluster/customerCA.crt
+        else
+            for id in 01 03; do tool --delete-object --id $id; done
+            cloudhsm-cli cluster mtls deregister-trust-anchor --certificate-reference 0x01
+        fi"#;
+    write_script(&cluster, script);
+    feed(&cluster, "sh -e script store", "").with_code(0);
+
+    let log = feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0).stderr;
+
+    let expected = [
+        "DELETE  certificate \"web\" with ID 01",
+        "DELETE  certificate \"web\" with ID 03",
+        "DELETE  trust anchor 1",
+    ];
+    assert_eq!(changes(&log), expected);
+}
+
+#[test]
+fn the_record_is_ok_only_if_the_exit_code_is_0() {
+    needs!("python");
+    let mut cluster = Cluster::populated(2);
+    let mut application = cluster.at_prompt();
+    application.command("loginHSM CU bob password1");
+    let record = |cluster: &Cluster, lines: &str, code| {
+        let rehearse = format!("{CONSOLE} --rehearse --output json");
+        objects(&feed(cluster, &rehearse, &format!("{OFFICER}{lines}")).with_code(code)).pop().unwrap()
+    };
+    let result = |record: Value| json!([record["command"], record["ok"], record["outcome"]]);
+
+    let deletion = record(&cluster, "deleteUser CU bob\n", 0);
+    let login = json!({ "user": { "type": "CU", "name": "bob" }, "servers": [0, 1], "certain": true });
+    assert_eq!(
+        (&deletion["changes"][0]["permanent"], &deletion["blocking_logins"]),
+        (&json!(true), &json!([login]))
+    );
+    assert_eq!(result(deletion), json!(["rehearsal", true, "ok"]));
+    assert_eq!(result(record(&cluster, "deleteUser CU nobody\n", 1)), json!(["rehearsal", false, "failed"]));
+    cluster.stop(1);
+    assert_eq!(result(record(&cluster, "", 3)), json!(["rehearsal", false, "unreached"]));
 }
 
 #[test]
