@@ -1,7 +1,7 @@
 //! A trusted key never decrypts data, so a key that has encrypted data is not trusted by accident.
 
 use hsm::{Event, Hsm};
-use protocol::attribute::Attribute::{Decrypt, Trusted};
+use protocol::attribute::Attribute::{Decrypt, Trusted, WrapWithTrusted};
 use protocol::cipher::{CipherMechanism, Encrypt};
 use protocol::key::{DeleteKey, GenerateKey, Hash, KeyHandle, Lifetime, Template};
 use protocol::masked::{HandleChoice, InsertKeys, InsertOutcome, KeyCopy, OnConflict};
@@ -134,6 +134,49 @@ fn an_officers_copy_does_not_trust_a_key_that_has_encrypted_here() {
     encrypt(&mut sim, key);
 
     assert_eq!(sim.insert(OFFICER, &trusted, HandleChoice::SameHandle), Err(Refusal::KeyHasEncrypted));
+}
+
+#[test]
+fn a_copy_under_another_handle_is_refused_only_if_it_would_stop_a_key_from_decrypting() {
+    let mut sim = Simulation::new();
+    let key = sim.generate_aes(ALICE);
+    let untrusted = sim.world.hsm.clone();
+    let object = sim.mask(ALICE, key).unwrap();
+    let twin = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+    sim.trust(twin);
+    let trusted = sim.mask(OFFICER, twin).unwrap();
+    sim.world.hsm = untrusted;
+    encrypt(&mut sim, key);
+    let encrypted = sim.world.hsm.clone();
+
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
+        let insert = |sim: &mut Simulation, caller| sim.insert(caller, &trusted, place).map(|_| ());
+        sim.world.hsm = encrypted.clone();
+        assert_eq!(insert(&mut sim, OFFICER), REFUSED);
+        // A CU's copy has only the mark, which does not affect a key that is not guarded.
+        assert_eq!(insert(&mut sim, ALICE), Ok(()));
+        encrypt(&mut sim, key);
+
+        sim.world.hsm = encrypted.clone();
+        sim.set(ALICE, key, WrapWithTrusted, 1).unwrap();
+        assert_eq!(insert(&mut sim, ALICE), REFUSED);
+        sim.set(ALICE, key, Decrypt, 0).unwrap();
+        assert_eq!(insert(&mut sim, OFFICER), Ok(()));
+    }
+}
+
+#[test]
+fn a_copy_that_is_otherwise_equal_brings_the_mark() {
+    let mut sim = Simulation::new();
+    let key = sim.generate_aes(ALICE);
+    let unused = sim.world.hsm.clone();
+    encrypt(&mut sim, key);
+    let object = sim.mask(OFFICER, key).unwrap();
+
+    sim.world.hsm = unused;
+    sim.insert(OFFICER, &object, HandleChoice::SameHandle).unwrap();
+
+    assert_eq!(sim.set(OFFICER, key, Trusted, 1), REFUSED);
 }
 
 #[test]

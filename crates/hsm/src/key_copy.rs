@@ -65,6 +65,7 @@ impl Context<'_> {
         if key.shared_with.len() < key.needed_shares() {
             return Err(Refusal::KeyQuorumNeedsUser);
         }
+        self.hsm.keys.check_addable(&key, |_| false)?;
         if self.hsm.keys.len() >= MAX_KEYS {
             return Err(Refusal::TooManyKeys);
         }
@@ -108,12 +109,14 @@ impl Context<'_> {
             }
         };
         if !matches!(outcome, InsertOutcome::Equal(_)) {
+            // Trust also stops the related keys from decrypting, but the batch may have their copies too.
+            let copies = || batch.iter().chain([&copied]);
+            let loses_decrypt =
+                |handle| copies().any(|copy| copy.handle == handle && self.turns_decrypt_off(copy));
             if present.is_some() && (key.attributes.trusted || key.marks() != 0) {
-                // The mark also stops the related keys from decrypting, but the batch may have their copies too.
-                let copies = || batch.iter().chain([&copied]);
-                self.hsm.keys.check_trustable(&key, |handle| {
-                    copies().any(|copy| copy.handle == handle && self.turns_decrypt_off(copy))
-                })?;
+                self.hsm.keys.check_trustable(&key, loses_decrypt)?;
+            } else if !is_commit {
+                self.hsm.keys.check_addable(&key, loses_decrypt)?;
             }
             events.push(Event::KeyCreated { handle, key, session: None });
         }

@@ -70,19 +70,34 @@ impl Keys {
     /// Rejects trusting a key if that would make data unreadable: a related key has encrypted data, and a related key
     /// can still decrypt. An owner who has turned `decrypt` off on all of them has given up that data.
     ///
-    /// `key` may be a copy that is about to replace a key of this HSM. `loses_decrypt` says whether the request itself
-    /// turns `decrypt` off on the key with a handle.
+    /// `key` may be a copy that is about to replace a key of this HSM. `is_exempt` says whether the key with a handle
+    /// loses nothing by the trust, for example because the request itself turns its `decrypt` off.
     pub(super) fn check_trustable(
         &self,
         key: &Key,
-        loses_decrypt: impl Fn(KeyHandle) -> bool,
+        is_exempt: impl Fn(KeyHandle) -> bool,
     ) -> Result<(), Refusal> {
         let related = || self.all().filter(|(_, other)| other.is_related_to(key));
         let has_encrypted = key.has_encrypted || related().any(|(_, other)| other.has_encrypted);
         let decrypts = |(handle, other): (KeyHandle, &Key)| {
-            other.attributes.can_decrypt() && !self.protects_keys(other) && !loses_decrypt(handle)
+            other.attributes.can_decrypt() && !self.protects_keys(other) && !is_exempt(handle)
         };
         if has_encrypted && related().any(decrypts) { Err(Refusal::KeyHasEncrypted) } else { Ok(()) }
+    }
+
+    /// Rejects a copy that replaces no key, but would make the data of a related key unreadable. A trusted copy stops
+    /// every related key from decrypting. A copy that only has the mark of trust stops those that are guarded.
+    pub(super) fn check_addable(
+        &self,
+        copy: &Key,
+        loses_decrypt: impl Fn(KeyHandle) -> bool,
+    ) -> Result<(), Refusal> {
+        if !copy.shows_trust() {
+            return Ok(());
+        }
+        let still_decrypts =
+            |handle| !copy.attributes.trusted && self.get(handle).is_ok_and(|key| !self.is_guarded(key));
+        self.check_trustable(copy, |handle| loses_decrypt(handle) || still_decrypts(handle))
     }
 
     /// Returns the event that marks the value of a key that is being wrapped, if the key protects keys. The wrapped

@@ -69,7 +69,9 @@ fn sync_hsm_copies_related_keys_that_have_all_lost_decrypt() {
     give_up_and_trust(&family, &[6, 8], 6);
 
     // A single copy would also stop key 8 from decrypting, and nothing tells the clone that its owner has agreed.
-    assert!(family.play("server 0\nsyncKey 6 2").with_code(1).stdout.contains(REFUSAL));
+    let refused = family.play("server 0\nsyncKey 6 2").with_code(1);
+    assert!(refused.stdout.contains(REFUSAL));
+    assert!(refused.stderr.contains("copy those keys together with syncHSM"), "{}", refused.stderr);
     assert_clone_decrypts(&family);
 
     family.play("server 0\nsyncHSM all\nexit\ncompareHSM").with_code(0);
@@ -84,4 +86,22 @@ fn sync_hsm_leaves_the_data_of_a_related_key_that_only_the_clone_has() {
 
     assert!(family.play("server 0\nsyncHSM all").with_code(4).stdout.contains(REFUSAL));
     assert_clone_decrypts(&family);
+}
+
+#[test]
+fn a_trusted_key_that_the_clone_lacks_leaves_the_data_of_a_key_with_its_value() {
+    let family = Family::start();
+    encrypt(&family, 1);
+    // Key 8 has the value of key 6.
+    keys(&family, 0, "extractMaskedObject -o 6 -out DIR/masked\ninsertMaskedObject -f DIR/masked");
+    family.administer(0, "setAttribute 8 134 1").with_code(0);
+
+    assert!(family.play("server 0\nsyncKey 8 2").with_code(1).stdout.contains(REFUSAL));
+    assert!(family.play("server 0\nsyncHSM all").with_code(4).stdout.contains(REFUSAL));
+    assert_clone_decrypts(&family);
+
+    give_up_and_trust(&family, &[6, 8], 8);
+    for _ in 0..2 {
+        family.play("server 0\nsyncHSM all\nexit\ncompareHSM").with_code(0);
+    }
 }

@@ -121,6 +121,8 @@ fn for_remedy(
         Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
         Remedy::HandleTaken => Some(copying::handle_taken(session)),
         Remedy::ShareFirst => sharing::for_needed_user(session, failed, servers),
+        Remedy::GiveUpData if failed.source.is_some() => Some(remedy::COPY_LOSES_DATA.to_owned()),
+        Remedy::GiveUpData => Some(remedy::TRUST_LOSES_DATA.to_owned()),
         Remedy::Store => Some(store_failure_hint()),
         Remedy::Initialize => owner::for_untrusted_server(session, *servers.first()?),
         Remedy::Approvals => approvals::for_missing_approvals(session, failed, *servers.first()?),

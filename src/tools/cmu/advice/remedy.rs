@@ -2,9 +2,13 @@
 
 use protocol::Refusal;
 
-const TRUST_LOSES_DATA: &str = "A trusted key never decrypts data again, so trust a new key instead.\n\
+pub(super) const TRUST_LOSES_DATA: &str = "A trusted key never decrypts data again, so trust a new key instead.\n\
     The HSM has recorded an encryption, or the key is from before release 2.0.0, when none was recorded.\n\
     To give up the data, the owner turns off decrypt on this key, its copies and its pair: setAttribute <key-handle> 261 0";
+
+pub(super) const COPY_LOSES_DATA: &str = "On the destination, this key, a copy of it or its pair would never decrypt data again.\n\
+    To give up the data, the owner turns off decrypt on those keys, on both clusters: setAttribute <key-handle> 261 0\n\
+    If that has been done on the source, copy those keys together with syncHSM, or copy a private key before its public key";
 
 /// The way to recover from an HSM error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +35,8 @@ pub(super) enum Remedy {
     HandleTaken,
     /// The owners of some keys have to share them with other users.
     ShareFirst,
+    /// Trusting a key, or copying a trusted key, would make data unreadable. The key's owner has to agree to that.
+    GiveUpData,
     /// The cluster has to be initialized.
     Initialize,
     /// The operation needs quorum approvals.
@@ -64,7 +70,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
              with registerQuorumPubKey.",
         ),
         R::KeyQuorumNeedsUser => Remedy::ShareFirst,
-        R::KeyHasEncrypted => Line(TRUST_LOSES_DATA),
+        R::KeyHasEncrypted => Remedy::GiveUpData,
         R::HandleAmbiguous => Line("compareHSM shows which servers have which key; to choose one, use server mode"),
         R::MaskedObjectForeign => {
             Line("Recreate users with createUser, and move keys with wrapKey and unWrapKey in key_mgmt_util")
