@@ -1,9 +1,10 @@
 //! Which keys are found, listed and shared, by example.
 
 use protocol::Refusal;
+use protocol::creation::Property;
 use protocol::key::{
     CreatePublicKey, DescribeKey, FindKeys, GenerateKey, KeyClass, KeyHandle, KeyType, Lifetime, ListKeys,
-    SetKeyQuorum, ShareKey, Sharing, Template,
+    ShareKey, Sharing, Template,
 };
 use protocol::masked::HandleChoice;
 use protocol::user::{UserId, UserType};
@@ -100,20 +101,25 @@ fn only_token_keys_that_are_not_public_are_shared() {
 
 #[test]
 fn the_quorum_of_a_key_is_set_once_and_for_no_more_than_may_use_it() {
+    use Property::Quorum;
     let mut sim = Simulation::new();
-    let handle = sim.generate_aes(ALICE);
-    let public = sim.generate(ALICE, RSA)[0];
-    let set = |sim: &mut Simulation, caller, handle, m| sim.send(caller, SetKeyQuorum { handle, m });
-    assert_eq!(set(&mut sim, ALICE, handle, 2), Err(Refusal::InvalidInput), "nobody else may use it");
-    sim.send(ALICE, ShareKey { handle, users: vec![id(BOB)], sharing: Sharing::Share }).unwrap();
-    assert_eq!(set(&mut sim, BOB, handle, 2), Err(Refusal::KeyAccessDenied));
-    for (handle, m) in [(handle, 1), (handle, 3), (public, 2)] {
-        assert_eq!(set(&mut sim, ALICE, handle, m), Err(Refusal::InvalidInput), "{m}");
+    let with_bob = || Property::SharedWith(vec!["bob".to_owned()]);
+    for (spec, properties) in [
+        (AES, vec![vec![Quorum(2)]]),
+        (AES, vec![vec![with_bob(), Quorum(1)]]),
+        (AES, vec![vec![with_bob(), Quorum(3)]]),
+        (AES, vec![vec![with_bob(), Quorum(2), Quorum(2)]]),
+        (RSA, vec![vec![Quorum(2)], Vec::new()]),
+    ] {
+        assert_eq!(
+            sim.generate_with(spec, properties.clone()),
+            Err(Refusal::MValueInvalid),
+            "{properties:?}"
+        );
     }
-    assert_eq!(set(&mut sim, ALICE, handle, 2), Ok(()));
+    let handle = sim.generate_with(AES, vec![vec![with_bob(), Quorum(2)]]).unwrap()[0];
     let key = sim.send(ALICE, DescribeKey { handle }).unwrap();
     assert_eq!((key.m_value, key.shared_with), (2, vec![id(BOB)]));
-    assert_eq!(set(&mut sim, ALICE, handle, 2), Err(Refusal::MxnAuthFailed));
 }
 
 #[test]

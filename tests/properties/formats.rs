@@ -161,7 +161,12 @@ fn the_past_of_a_key_is_read_in_every_format() {
 /// Snapshots and events hold these bytes, and members compare their hashes.
 #[test]
 fn records_and_their_events_keep_their_bytes() {
-    let replay = crate::sequences::play("0 unshare bob; 0 label x; 0 template 1; 0 deleteUser carol");
+    // The step `clock 0` only lets time pass, and the stamps below depend on the time.
+    let mut replay = crate::sequences::play("0 unshare bob; 0 label x; 0 clock 0; 0 deleteUser carol");
+    // Stores of earlier releases can have this event, which gives templates to an existing key.
+    let templates = Some(crate::restrictions::wrap_template(1).into());
+    let properties = protocol::key_properties::KeyProperties { templates, ..Default::default() };
+    replay.members[0].world.apply(vec![Event::KeyPropertiesSet { handle: KeyHandle(6), properties }]);
     let hsm = replay.members[0].hsm();
     let key = hsm.key_ref(KeyHandle(6)).unwrap();
     let record = Box::new(hsm.record(key).unwrap().into_owned());

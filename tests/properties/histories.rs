@@ -138,7 +138,6 @@ fn effect_of(command: &[&str]) -> (Field, Effect) {
         ["delete"] => ("copies", Effect::Takes),
         ["unextractable"] => ("extractable", Effect::Takes),
         ["label", text] => ("label", Effect::Sets(text.to_owned())),
-        ["template", _] => ("template", Effect::Gives),
         ["share", name] | [name, "1"] => (right(name), Effect::Gives),
         ["unshare" | "deleteUser", name] | [name, "0"] => (right(name), Effect::Takes),
         _ => panic!("{command:?}"),
@@ -186,7 +185,7 @@ impl Random {
             93..=95 => format!("{one} revert"),
             96 => format!("{one} replace {other}"),
             97 => format!("{some} unextractable"),
-            98 => format!("{some} template {}", self.below(2)),
+            98 => format!("{one} template {}", self.below(2)),
             _ => format!("{one} restrict {}", self.pick(&["no-bob", "no-decrypt", "no-decrypt", "quorum-2"])),
         }
     }
@@ -225,10 +224,13 @@ fn run_step(replay: &mut Replay, oracle: &mut Oracle, step: &str) {
         ["save"] => oracle.saved[on[0]] = heard_by(words[0]),
         ["revert"] => oracle.heard[on[0]] = oracle.saved[on[0]].clone(),
         ["clock" | "createUser", _] | ["restart"] => {}
-        ["copy" | "restrict", _] | ["restore"] => {
+        ["copy" | "restrict" | "template", _] | ["restore"] => {
             // A copy sets all rights, so the result shows the object. Only a deleted key may keep an earlier label.
             let effects = effects_of_copy(&replay.key(on[0]).unwrap(), before[on[0]].as_ref());
             effects.into_iter().for_each(|effect| oracle.add(number, effect, &on, &on));
+            if words[1] == "template" {
+                oracle.add(number, ("template", Effect::Gives), &on, &on);
+            }
         }
         ["late", later, ref command @ ..] => {
             oracle.is_loose = true;

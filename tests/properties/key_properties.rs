@@ -2,15 +2,14 @@
 
 use hsm::{EVENTS, Event, Hsm, SNAPSHOT};
 use protocol::attribute::{Attribute, Value};
-use protocol::creation::{CreateKeys, KeySource, Property};
-use protocol::key::{Curve, GenerateByTemplate, KeyHandle};
+use protocol::creation::Property;
+use protocol::key::{Curve, KeyHandle};
 use protocol::key_properties::{KeyProperties, ReadKeyProperties};
 use protocol::key_templates::KeyTemplates;
 use protocol::masked::HandleChoice;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, OFFICER, Simulation};
-use crate::keys::key_template;
 use crate::members::copy_of;
 
 fn templates() -> KeyTemplates {
@@ -30,11 +29,7 @@ fn create(sim: &mut Simulation, bits: u8) -> (KeyHandle, KeyProperties) {
     properties.extend(expected.templates.as_deref().cloned().map(Property::Templates));
     properties.extend(expected.unmodifiable.then_some(Property::Unmodifiable));
     properties.push(Property::UseQuorum(expected.use_quorum.unwrap_or(2)));
-    let source = KeySource::Generate(GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] });
-    let handle = sim.send(ALICE, CreateKeys { source, properties: vec![properties] }).unwrap()[0].handle;
-    let object = sim.mask(ALICE, handle).unwrap();
-    sim.insert(ALICE, &object, HandleChoice::SameHandle).unwrap();
-    (handle, expected)
+    (sim.generate_with(AES, vec![properties]).unwrap()[0], expected)
 }
 
 fn properties_on(hsm: &Hsm, handle: KeyHandle) -> KeyProperties {

@@ -4,8 +4,9 @@ use hsm::{Event, Hsm};
 use protocol::Refusal;
 use protocol::amendment::{AmendKey, Amendment};
 use protocol::attribute::{Attribute, Value};
+use protocol::creation::Property;
 use protocol::flags::Flags;
-use protocol::key::{GenerateByTemplate, KeyHandle, KeyTemplate, SetKeyQuorum};
+use protocol::key::{KeyHandle, KeyTemplate, SetKeyQuorum};
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates, Values};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, OnConflict};
 use protocol::wrap::UnwrapByTemplate;
@@ -14,6 +15,7 @@ use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, BOB, OFFICER, RSA, Simulation};
 use crate::keys::key_template;
+use crate::masked_copies::altered;
 
 fn encrypts(flag: u8) -> Values {
     vec![(Attribute::Encrypt, Value::Byte(flag))]
@@ -23,16 +25,16 @@ fn templates(wrap: Values, unwrap: Values) -> KeyTemplates {
     KeyTemplates { wrap, unwrap }
 }
 
-fn set(sim: &mut Simulation, handle: KeyHandle, templates: &KeyTemplates) -> Result<(), Refusal> {
-    sim.send(ALICE, SetKeyTemplates { handle, templates: templates.clone() })
+/// Generates an AES key of alice's with these templates.
+fn generate(sim: &mut Simulation, templates: &KeyTemplates) -> KeyHandle {
+    sim.generate_with(AES, vec![vec![Property::Templates(templates.clone())]]).unwrap()[0]
 }
 
 #[test]
 fn a_key_wraps_only_keys_with_the_values_of_its_template() {
     let mut sim = Simulation::new();
-    let wrapping = sim.generate_aes(ALICE);
+    let wrapping = generate(&mut sim, &templates(encrypts(1), Vec::new()));
     let key = sim.generate_aes(ALICE);
-    set(&mut sim, wrapping, &templates(encrypts(1), Vec::new())).unwrap();
     assert!(sim.wrap(ALICE, key, wrapping).is_ok());
     sim.set(ALICE, key, Attribute::Encrypt, 0).unwrap();
     assert_eq!(sim.wrap(ALICE, key, wrapping), Err(Refusal::TemplateExcludesKey));
@@ -41,10 +43,9 @@ fn a_key_wraps_only_keys_with_the_values_of_its_template() {
 #[test]
 fn an_unwrapped_key_has_the_values_of_the_template() {
     let mut sim = Simulation::new();
-    let wrapping = sim.generate_aes(ALICE);
+    let wrapping = generate(&mut sim, &templates(Vec::new(), encrypts(0)));
     let key = sim.generate_aes(ALICE);
     let wrapped = sim.wrap(ALICE, key, wrapping).unwrap();
-    set(&mut sim, wrapping, &templates(Vec::new(), encrypts(0))).unwrap();
     // Unspecified usage flags come from the template.
     let back = sim.unwrap(ALICE, wrapping, &wrapped).unwrap();
     assert!(!sim.attributes(ALICE, back).encrypt);
@@ -93,48 +94,65 @@ fn an_older_copy_does_not_undo_an_amendment() {
 #[test]
 fn a_template_makes_no_key_trusted() {
     let mut sim = Simulation::new();
-    let wrapping = sim.generate_aes(ALICE);
+    let trusted = vec![(Attribute::Trusted, Value::Byte(1))];
+    let wrapping = generate(&mut sim, &templates(Vec::new(), trusted));
     let key = sim.generate_aes(ALICE);
     let wrapped = sim.wrap(ALICE, key, wrapping).unwrap();
-    let trusted = vec![(Attribute::Trusted, Value::Byte(1))];
-    set(&mut sim, wrapping, &templates(Vec::new(), trusted)).unwrap();
     assert_eq!(sim.unwrap(ALICE, wrapping, &wrapped), Err(Refusal::TemplateExcludesKey));
 }
 
 #[test]
-fn the_owner_sets_templates_once_and_only_for_supported_uses() {
+fn a_key_gets_templates_once_and_only_for_supported_uses() {
     let mut sim = Simulation::new();
-    let key = sim.generate_aes(ALICE);
-    let [public, private] = <[_; 2]>::try_from(sim.generate(ALICE, RSA)).unwrap();
+    let given = |templates: &KeyTemplates| vec![Property::Templates(templates.clone())];
     let wrap = templates(encrypts(1), Vec::new());
     let unwrap = templates(Vec::new(), encrypts(1));
     let twice = templates([encrypts(1), encrypts(0)].concat(), Vec::new());
     let long = templates(vec![(Attribute::Label, Value::Text("x".repeat(1000)))], Vec::new());
-    for (handle, wrong) in
-        [(public, &unwrap), (private, &wrap), (key, &KeyTemplates::default()), (key, &twice), (key, &long)]
+    for (spec, wrong) in [
+        (RSA, vec![given(&unwrap), Vec::new()]),
+        (RSA, vec![Vec::new(), given(&wrap)]),
+        (AES, vec![given(&KeyTemplates::default())]),
+        (AES, vec![given(&twice)]),
+        (AES, vec![given(&long)]),
+        (AES, vec![[given(&wrap), given(&unwrap)].concat()]),
+    ] {
+        assert_eq!(sim.generate_with(spec, wrong.clone()), Err(Refusal::InvalidInput), "{wrong:?}");
+    }
+
+    let pair = sim.generate_with(RSA, vec![given(&wrap), given(&unwrap)]).unwrap();
+    let key = generate(&mut sim, &wrap);
+    let plain = sim.generate_aes(ALICE);
+    for (handle, right) in
+        [(pair[0], &wrap), (pair[1], &unwrap), (key, &wrap), (plain, &KeyTemplates::default())]
     {
-        assert_eq!(set(&mut sim, handle, wrong), Err(Refusal::InvalidInput), "{wrong:?}");
+        assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }).as_ref(), Ok(right));
     }
     sim.share(ALICE, key, &[BOB]);
-    let by_bob = SetKeyTemplates { handle: key, templates: wrap.clone() };
-    assert_eq!(sim.send(BOB, by_bob), Err(Refusal::KeyAccessDenied));
-    for (handle, right) in [(public, &wrap), (private, &unwrap), (key, &wrap)] {
-        assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }), Ok(KeyTemplates::default()));
-        assert_eq!(set(&mut sim, handle, right), Ok(()));
-        assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }).as_ref(), Ok(right));
-        assert_eq!(set(&mut sim, handle, right), Err(Refusal::InvalidInput), "they stay as they are");
-    }
     assert_eq!(sim.send(BOB, ReadKeyTemplates { handle: key }), Ok(wrap));
 }
 
 #[test]
-fn copies_have_the_templates_and_an_older_copy_does_not_remove_them() {
+fn the_requests_that_would_give_an_existing_key_templates_or_a_quorum_are_refused() {
     let mut sim = Simulation::new();
-    let key = sim.generate_aes(ALICE);
+    let handle = sim.generate_aes(ALICE);
+    sim.share(ALICE, handle, &[BOB]);
+    let before = sim.mask(ALICE, handle).unwrap();
+
+    let templates = templates(encrypts(1), Vec::new());
+    assert_eq!(sim.send(ALICE, SetKeyTemplates { handle, templates }), Err(Refusal::ServiceNotOffered));
+    assert_eq!(sim.send(ALICE, SetKeyQuorum { handle, m: 2 }), Err(Refusal::ServiceNotOffered));
+
+    assert_eq!(sim.mask(ALICE, handle), Ok(before));
+}
+
+#[test]
+fn copies_have_the_templates_and_a_copy_without_them_does_not_remove_them() {
+    let mut sim = Simulation::new();
     let own = templates(encrypts(1), Vec::new());
-    let older = sim.mask(ALICE, key).unwrap();
-    set(&mut sim, key, &own).unwrap();
+    let key = generate(&mut sim, &own);
     let object = sim.mask(ALICE, key).unwrap();
+    let older = altered(&object, |copied| copied.properties.templates = None);
     for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
         let handle = sim.insert(ALICE, &object, place).unwrap();
         assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }).as_ref(), Ok(&own));
@@ -146,16 +164,15 @@ fn copies_have_the_templates_and_an_older_copy_does_not_remove_them() {
     assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle: key }), Ok(own));
 }
 
-/// A change that replaces the whole key, such as setting a quorum, is an event without templates.
+/// A copy replaces the whole key.
 #[test]
 fn templates_survive_other_changes_and_a_restart() {
     let mut sim = Simulation::new();
-    let created = GenerateByTemplate { spec: AES, templates: vec![key_template("", "")] };
-    let key = sim.send(ALICE, created).unwrap()[0];
     let own = templates(encrypts(1), encrypts(1));
-    set(&mut sim, key, &own).unwrap();
+    let key = generate(&mut sim, &own);
     sim.share(ALICE, key, &[BOB]);
-    sim.send(ALICE, SetKeyQuorum { handle: key, m: 2 }).unwrap();
+    let with_quorum = altered(&sim.mask(ALICE, key).unwrap(), |copied| copied.m_value = 2);
+    sim.insert(ALICE, &with_quorum, HandleChoice::SameHandle).unwrap();
     let mut replayed = Hsm::default();
     sim.world.history.iter().flatten().for_each(|event| replayed.apply(&stored(event)));
     sim.world.hsm = replayed;

@@ -2,13 +2,18 @@
 
 use hsm::{SessionId, Verdict};
 use protocol::attribute::{Attribute, Attributes, ReadAttributes, SetAttribute, Value as Setting};
-use protocol::key::{GenerateKey, KeyHandle, KeySpec, ShareKey, Sharing, Template};
+use protocol::creation::{CreateKeys, KeySource, Property};
+use protocol::flags::Flags;
+use protocol::key::{
+    GenerateByTemplate, GenerateKey, KeyHandle, KeySpec, KeyTemplate, ShareKey, Sharing, Template,
+};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertOutcome, MaskedObject, OnConflict};
 use protocol::user::{UserId, UserType};
 use protocol::wrap::{UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes};
 use protocol::wrapping::WrapMechanism;
 use protocol::{Operation, Refusal, SecretBytes};
 
+use crate::keys::key_template;
 use crate::model::{self, World};
 use crate::symbolic_crypto::{Blob, Value};
 
@@ -61,6 +66,35 @@ impl Simulation {
 
     pub(crate) fn generate_aes(&mut self, caller: SessionId) -> KeyHandle {
         self.generate(caller, AES)[0]
+    }
+
+    /// Generates a key or a pair of alice's as a client does, with a list of properties for each key.
+    pub(crate) fn generate_with(
+        &mut self,
+        spec: KeySpec,
+        properties: Vec<Vec<Property>>,
+    ) -> Result<Vec<KeyHandle>, Refusal> {
+        let flags = Flags { wrap: true, unwrap: true, ..Flags::default() };
+        let templates = vec![KeyTemplate { flags, ..key_template("", "") }; properties.len()];
+        self.create(KeySource::Generate(GenerateByTemplate { spec, templates }), properties)
+    }
+
+    /// Creates keys of alice's, and commits them.
+    pub(crate) fn create(
+        &mut self,
+        source: KeySource,
+        properties: Vec<Vec<Property>>,
+    ) -> Result<Vec<KeyHandle>, Refusal> {
+        let mut handles = Vec::new();
+        for key in self.send(ALICE, CreateKeys { source, properties })? {
+            let object = self.mask(ALICE, key.handle)?;
+            self.send(
+                ALICE,
+                InsertKey { object, place: HandleChoice::SameHandle, existing: OnConflict::Commit },
+            )?;
+            handles.push(key.handle);
+        }
+        Ok(handles)
     }
 
     /// Generates a key that a CO trusts and that is shared with the others.

@@ -3,16 +3,20 @@
 use hsm::{CopiedKey, CopiedObject, CopiedUser, Event, FingerprintCache, Key, PasswordHash};
 use protocol::Refusal;
 use protocol::attribute::Attribute;
+use protocol::creation::{KeySource, Property};
 use protocol::key::MAX_KEYS;
-use protocol::key::{DeleteKey, GenerateKey, KeyHandle, SetKeyQuorum, Template};
+use protocol::key::{DeleteKey, GenerateKey, KeyClass, KeyHandle, KeyType, Template};
 use protocol::masked::{
     Difference, ExtractUser, HandleChoice, InsertKey, InsertOutcome, InsertUser, MaskedObject, OnConflict,
 };
 use protocol::session::Logout;
 use protocol::user::UserType;
+use protocol::wrap::UnwrapByTemplate;
+use protocol::wrapping::WrapMechanism;
 use wire::frame::{decode, encode};
 
 use crate::key_users::{AES, ALICE, BOB, CARL, OFFICER, Simulation, id};
+use crate::keys::key_template;
 use crate::officers;
 
 type Alter = fn(&mut CopiedKey);
@@ -98,17 +102,27 @@ fn a_copy_with_fewer_approvals_is_older() {
 }
 
 #[test]
-fn a_key_that_gets_its_quorum_later_starts_at_the_approvals_of_its_value() {
+fn a_new_key_with_a_quorum_starts_at_the_approvals_of_its_value() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
+    let wrapping = sim.generate_aes(ALICE);
+    let wrapped = sim.wrap(ALICE, key, wrapping).unwrap();
     sim.share(ALICE, key, &[BOB]);
     let plain = sim.mask(ALICE, key).unwrap();
     let with = |approved| altered(&plain, |copied| (copied.m_value, copied.approved) = (2, approved));
     insert(&mut sim, &with(3), OnConflict::Replace).unwrap();
     sim.send(ALICE, DeleteKey { handle: key }).unwrap();
 
-    let key = sim.insert(ALICE, &plain, HandleChoice::NewHandle).unwrap();
-    sim.send(ALICE, SetKeyQuorum { handle: key, m: 2 }).unwrap();
+    let source = KeySource::Unwrap(UnwrapByTemplate {
+        wrapping,
+        mechanism: WrapMechanism::AesWrapPad,
+        wrapped,
+        class: KeyClass::Secret,
+        key_type: KeyType::Aes,
+        template: key_template("", ""),
+    });
+    let properties = vec![Property::SharedWith(vec!["bob".to_owned()]), Property::Quorum(2)];
+    let key = sim.create(source, vec![properties]).unwrap()[0];
     let copy = sim.mask(OFFICER, key).unwrap();
     assert_eq!(insert(&mut sim, &copy, OnConflict::Compare), Ok(InsertOutcome::Equal(key)));
     assert_eq!(insert(&mut sim, &with(2), OnConflict::Compare), Err(Refusal::CopyIsOlder));

@@ -69,7 +69,7 @@ fn a_later_label_wins_against_a_clock_that_is_ahead() {
 
 #[test]
 fn a_retry_succeeds_if_its_change_has_arrived_by_replication() {
-    for command in ["unshare bob", "delete", "template 1"] {
+    for command in ["unshare bob", "delete"] {
         let mut replay = play(&format!("0 late 1 {command}; 1 pull 0"));
         let before = replay.members[1].hashes();
         assert_eq!(replay.run("retry"), Ok(()), "{command}");

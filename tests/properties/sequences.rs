@@ -9,7 +9,6 @@ use protocol::amendment::{AmendKey, Amendment};
 use protocol::attribute::{Attribute, SetAttribute, SetBy, Value};
 use protocol::dots::ChangeContext;
 use protocol::key::{DeleteKey, ShareKey, Sharing};
-use protocol::key_templates::SetKeyTemplates;
 use protocol::masked::OnConflict;
 use protocol::message::{OperationId, Terms};
 use protocol::user::{DeleteUser, ForceDeleteUser, UserType};
@@ -237,10 +236,11 @@ impl Replay {
             ["unextractable"] => {
                 (ALICE, AmendKey { handle, amendment: Amendment::Unextractable }.into_request())
             }
-            ["template", encrypt] => (
-                ALICE,
-                SetKeyTemplates { handle, templates: wrap_template(encrypt.parse().unwrap()) }.into_request(),
-            ),
+            ["template", encrypt] => {
+                let mut key = self.key(member)?;
+                key.properties.templates = Some(wrap_template(encrypt.parse().unwrap()).into());
+                (OFFICER, replace(key))
+            }
             ["label", text] => set(Attribute::Label, Value::Text(text.to_owned())),
             [name, flag] => {
                 let attribute = Attribute::named(&format!("OBJ_ATTR_{}", name.to_uppercase())).unwrap();

@@ -264,16 +264,8 @@ impl Decide for ShareKey {
 }
 
 impl Decide for SetKeyQuorum {
-    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
-        let handle = self.handle;
-        let key = context.own_key(self.handle)?;
-        if !key.can_take_quorum(self.m) {
-            return Err(Refusal::InvalidInput.into());
-        }
-        let mut key = Key { m_value: self.m, ..Key::clone(key) };
-        context.hsm.keys.inherit_approved_changes(&mut key);
-        // No event sets only the M value, so this event replaces the whole key.
-        Ok(Accepted::with_event(Event::KeyCreated { handle, key, session: None }))
+    fn decide(&self, _: &Context<'_>) -> RuleResult<()> {
+        Err(Refusal::ServiceNotOffered.into())
     }
 }
 

@@ -1,27 +1,17 @@
 //! The rules for a key's wrap and unwrap templates, which are `CKA_WRAP_TEMPLATE` and `CKA_UNWRAP_TEMPLATE`.
 
-use std::sync::Arc;
-
-use super::{Accepted, Context, Decide, Event, Key, RuleResult};
+use super::{Accepted, Context, Decide, Key, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::{Attribute, Value};
 use protocol::key::{KeyClass, MAX_ID};
-use protocol::key_properties::KeyProperties;
 use protocol::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 
 /// The maximum length of a byte string in a template. The longest such attribute is the modulus of a 4096-bit RSA key.
 const MAX_BYTES: usize = 512;
 
 impl Decide for SetKeyTemplates {
-    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
-        let key = context.own_key(self.handle)?;
-        if key.properties.unmodifiable {
-            return Err(Refusal::AttributeReadOnly.into());
-        }
-        check_templates(&self.templates, key)?;
-        let templates = Some(Arc::new(self.templates.clone()));
-        let properties = KeyProperties { templates, ..key.properties.clone() };
-        Ok(Accepted::with_event(Event::KeyPropertiesSet { handle: self.handle, properties }))
+    fn decide(&self, _: &Context<'_>) -> RuleResult<()> {
+        Err(Refusal::ServiceNotOffered.into())
     }
 }
 

@@ -167,12 +167,13 @@ impl RequestMetadata for ShareKey {
     }
 }
 
-/// Requires approvals for each use and change of a key. The number can be set only once.
+/// A request that every HSM refuses, because a key gets its quorum when it is created. The operation keeps its place in
+/// the table, on whose order stores depend.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetKeyQuorum {
-    /// A secret or private key, which the caller must own.
+    /// The key.
     pub handle: KeyHandle,
-    /// The number of approvals: 2 to 8, and no more than the key has users.
+    /// The number of approvals.
     pub m: u8,
 }
 

@@ -34,12 +34,13 @@ impl Attributes {
     }
 }
 
-/// Sets a key's templates, which cannot be changed afterwards.
+/// A request that every HSM refuses, because a key gets its templates when it is created. The operation keeps its place
+/// in the table, on whose order stores depend.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SetKeyTemplates {
-    /// A key that the caller owns, and that has no templates yet.
+    /// The key.
     pub handle: KeyHandle,
-    /// The templates. A public key can have only a wrap template, a private key only an unwrap template.
+    /// The templates.
     pub templates: KeyTemplates,
 }
 

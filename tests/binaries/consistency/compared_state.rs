@@ -62,7 +62,7 @@ const TABLE: &[(&str, Row)] = &[
     ("RemoveCertificate", CoveredBy("StoreCertificate")),
     ("DeregisterTrustAnchor", CoveredBy("RegisterTrustAnchor")),
     ("SetMutualTls", Case("enforce_mutual_tls", "mTLS enforcement: cluster on server 0; none on server 1")),
-    ("SetKeyQuorum", Exempt("clients send it only to HSMs of earlier releases, before a new key is copied")),
+    ("SetKeyQuorum", Exempt("every HSM refuses it")),
     ("SetKeyTemplates", Exempt("as SetKeyQuorum")),
     ("EndSessions", Exempt("sessions belong to one HSM")),
 ];

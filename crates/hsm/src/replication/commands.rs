@@ -189,10 +189,6 @@ impl Context<'_> {
                 (key?.properties.unmodifiable, Reply::AmendKey(()))
             }
             Request::AmendKey(_) => (is_joined(), Reply::AmendKey(())),
-            Request::SetKeyQuorum(set) => (key?.m_value == set.m, Reply::SetKeyQuorum(())),
-            Request::SetKeyTemplates(set) => {
-                (key?.properties.templates.as_deref() == Some(&set.templates), Reply::SetKeyTemplates(()))
-            }
             _ => return None,
         };
         is_done.then_some(reply)
