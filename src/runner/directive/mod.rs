@@ -152,6 +152,13 @@ impl<'a> Directive<'a> {
         Directive::in_line(line).map_or(Impact::None, |directive| directive.impact)
     }
 
+    /// Returns whether a line only demands a rehearsal or brings a server back, and so may run before a tool starts.
+    pub(crate) fn may_precede_start(line: &str) -> bool {
+        Directive::in_line(line).is_some_and(|directive| {
+            matches!(directive.action, Action::Demand | Action::Fault(_)) && directive.impact == Impact::None
+        })
+    }
+
     pub(crate) fn is_session_start(line: &str) -> bool {
         Self::impact_of(line) == Impact::BeginsSession
     }

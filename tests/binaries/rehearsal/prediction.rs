@@ -103,7 +103,15 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
     for (line, first_line) in [
         (format!("{CONSOLE} --rehearse {fault}"), ""),
         (format!("hsmd exec --rehearse cluster {fault} -- {CONSOLE}"), ""),
-        (format!("{CONSOLE} --rehearse --allow-unreachable"), "#! server 1 is back\n"),
+        (format!("{CONSOLE} --rehearse --allow-unreachable"), "listUsers\n#! server 1 is back\n"),
+        (
+            format!("cat > script; {CONSOLE} --rehearse < script"),
+            "# Restart it first.\n#! server 1 is back\n",
+        ),
+        (
+            format!("cat > script; {CONSOLE} --rehearse -f script"),
+            "#! options --rehearse\n#! server 1 is back\n",
+        ),
     ] {
         let log = feed(&cluster, &line, &format!("{first_line}{script}")).with_code(0).stderr;
         assert_eq!(changes(&log), ["create  user dave(CU)"], "{line}");
