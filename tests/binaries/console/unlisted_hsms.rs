@@ -110,7 +110,7 @@ fn a_key_is_deleted_without_a_disabled_server() {
     edit_servers(&cluster, |servers| servers[1]["enable"] = "no".into());
     for label in ["first", "second"] {
         let lines = format!("loginHSM -u CU -s alice -p {PASSWORD}\ndeleteKey -k {label}\n");
-        run(&mut kmu(&[&cluster.config()]), &lines).with_code(0);
+        run(&mut kmu(&[utf8(&cluster.config())]), &lines).with_code(0);
     }
 }
 
