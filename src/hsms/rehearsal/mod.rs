@@ -136,7 +136,7 @@ impl Rehearsal {
         for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
             ui::report(&format!(
                 "Server {number} is stopped, so its copy starts as down; \
-                 --fault 'server {number} is back' brings it back."
+                 --fault 'server {number} is back' or the directive #! server {number} is back brings it back."
             ));
         }
         for fault in faults {

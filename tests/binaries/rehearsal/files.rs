@@ -29,6 +29,7 @@ fn the_next_step_finds_each_file_and_afterwards_all_is_as_before() {
     let steps = r#"kmu unWrapKey -f first.wrapped -w new -sess
         kmu wrapKey -k first -w new -m 4 -out first.wrapped
         kmu exSymKey -k first -w new -out linked; [ "$(wc -c < notes)" = 32 ]
+        kmu exSymKey -k first -w new -m 4 -out notes; kmu exSymKey -k first -w old -out linked
         kmu exSymKey -k first -w new -out empty; [ -s empty ]
         kmu genECCKeyPair -i 2 -l tls; kmu getCaviumPrivKey -k tls -out server.key; grep -q PRIVATE server.key
         hsmd backup cluster saved; hsmd check-backup saved; hsmd audit export cluster/hsm0 exported
@@ -83,7 +84,7 @@ fn what_the_script_has_changed_or_moved_is_left_with_its_earlier_content() {
         "{log}"
     );
     assert!(notes.contains("has changed it") && notes.ends_with("/.before-rehearsal.notes"), "{log}");
-    assert!(work.ends_with("/work: the script has changed it since"), "{log}");
+    assert!(work.ends_with("/work: another program has changed it since"), "{log}");
     assert_eq!(fs::read(cluster.path("../.before-rehearsal.first.wrapped")).unwrap(), wrapped);
     let check =
         "[ -s moved ]; grep -q more notes; grep -q mine .before-rehearsal.notes; grep -q precious work";
@@ -115,6 +116,21 @@ fn a_signal_puts_the_files_back() {
         assert!(before.remove("script").and(after.remove("script")).is_some());
         assert_eq!(after, before, "{signal}");
     }
+}
+
+#[test]
+fn the_same_output_of_a_real_run_beside_the_rehearsal_stays() {
+    let cluster = with_files();
+    let exports = "kmu wrapKey -k first -w old -out notes; kmu wrapKey -k first -w old -out new\n";
+    write_script(&cluster, &format!("{exports}echo waiting; exec cat"));
+    let mut rehearsal = Process::start(&mut command(&cluster, &format!("{EXEC} sh -e script")));
+    rehearsal.wait_for("waiting");
+    feed(&cluster, "sh -e script", "").with_code(0);
+
+    let log = rehearsal.end().with_code(0).stderr;
+
+    feed(&cluster, "cmp first.wrapped notes && cmp first.wrapped new", "").with_code(0);
+    assert!(log.contains("/new: another program has changed it since"), "{log}");
 }
 
 #[test]

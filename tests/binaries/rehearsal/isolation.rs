@@ -73,9 +73,10 @@ fn no_tool_escapes_with_a_cleared_environment() {
 
     for observation in [AUDIT, CHECKSUMS] {
         let before = feed(&cluster, observation, "").with_code(0).stdout;
-        for line in &lines {
+        let limited = lines.first().map(|line| ("ulimit -m 4000000;", line));
+        for (limit, line) in lines.iter().map(|line| ("", line)).chain(limited) {
             write_script(&cluster, line);
-            let log = feed(&cluster, &format!("{EXEC} sh script"), "").with_code(0).stderr;
+            let log = feed(&cluster, &format!("{limit} {EXEC} sh script"), "").with_code(0).stderr;
             assert!(log.contains("lacks its variable CLOUDHSM_REHEARSAL"), "{line}\n{log}");
             assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before, "{line}");
             assert!(!cluster.path("../account").exists());

@@ -12,8 +12,13 @@ use std::sync::OnceLock;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// The limit, in bytes. It spells `rehear`, and is a whole number of KiB, so that `ulimit -m` can save and restore it.
-const MARK: u64 = 0x7265_6865_6172_0000;
+/// A limit is a mark if its division by this number of bytes leaves [`REMAINDER`], so that a mark fits under a hard
+/// limit, too. Both are whole numbers of KiB, so that `ulimit -m` can save and restore a mark.
+const DIVISOR: u64 = 99_991 * 1024;
+const REMAINDER: u64 = 54_321 * 1024;
+
+/// The limit that stands for none. Programs such as `sort` size their buffers by the limit.
+const UNLIMITED: u64 = 1 << 62;
 
 /// The most ancestors that are examined. A reused process ID could otherwise make the search go round in a circle.
 const MAX_ANCESTORS: usize = 256;
@@ -21,8 +26,9 @@ const MAX_ANCESTORS: usize = 256;
 /// Marks this process and all that descend from it. Returns `false` if the system does not allow that.
 #[must_use]
 pub fn mark_descendants() -> bool {
-    let limit = Rlimit { current: Some(MARK), ..getrlimit(Resource::Rss) };
-    cfg!(target_os = "linux") && setrlimit(Resource::Rss, limit).is_ok()
+    let Rlimit { current, maximum } = getrlimit(Resource::Rss);
+    let mark = current.unwrap_or(UNLIMITED).saturating_sub(REMAINDER) / DIVISOR * DIVISOR + REMAINDER;
+    cfg!(target_os = "linux") && setrlimit(Resource::Rss, Rlimit { current: Some(mark), maximum }).is_ok()
 }
 
 /// Returns whether this process or one of its ancestors has the mark. Without `/proc`, only this process counts.
@@ -31,7 +37,9 @@ pub(super) fn is_marked() -> bool {
     *IS_MARKED.get_or_init(|| {
         let parent = Process::read(parent_id());
         let mut ancestors = successors(parent, |process| Process::read(process.parent)).take(MAX_ANCESTORS);
-        getrlimit(Resource::Rss).current == Some(MARK) || ancestors.any(|process| process.limit == MARK)
+        let is_mark = |limit: u64| limit % DIVISOR == REMAINDER;
+        getrlimit(Resource::Rss).current.is_some_and(is_mark)
+            || ancestors.any(|process| is_mark(process.limit))
     })
 }
 

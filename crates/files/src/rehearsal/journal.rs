@@ -5,13 +5,14 @@
 //! that it outlasts even a rehearsal that is killed.
 
 use std::ffi::OsString;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Read};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use rustix::process::{Uid, geteuid};
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -25,6 +26,9 @@ pub(super) const JOURNAL: &str = "journal";
 const NEXT_HISTORY: &str = "next-history";
 
 const ENDED: &str = "the rehearsal that has started this program has ended, or belongs to another user";
+
+const OTHER_USER: &str = "the rehearsal could not undo this write, because it runs as another user; \
+    start `hsmd exec --rehearse` as the user of this program, for example under sudo";
 
 /// What the tools have done at one path, oldest first.
 #[derive(Serialize, Deserialize)]
@@ -42,9 +46,17 @@ pub(super) enum Step {
     File {
         /// The file before the first write, if there was one.
         earlier: Option<Earlier>,
-        /// The [`digest`] of each content that the tools have written.
-        written: Vec<u64>,
+        written: Writes,
     },
+}
+
+/// The facts by which a file is recognized as the tools have left it.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Writes {
+    /// The [`digest`] of each content that the tools have written.
+    digests: Vec<u64>,
+    /// The file's time after the last write, once that has ended. A real run may write the same content later.
+    modified: Option<SystemTime>,
 }
 
 /// A file as it was before a tool replaced it.
@@ -52,8 +64,14 @@ pub(super) enum Step {
 pub(super) struct Earlier {
     /// The hidden copy. An empty file, such as `mktemp` creates, needs none.
     pub(super) copy: Option<OsString>,
-    pub(super) digest: u64,
+    pub(super) state: State,
     pub(super) mode: u32,
+}
+
+/// The version of a file.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct State {
+    pub(super) digest: u64,
     pub(super) modified: SystemTime,
 }
 
@@ -70,24 +88,31 @@ pub(crate) fn replacing(
     let unkept = |error| {
         io::Error::other(format!("a rehearsal could not put this file back: {}", os_error_text(&error)))
     };
-    let old = path.exists().then(|| digest_of_file(&path)).transpose().map_err(unkept)?;
+    let old = path.exists().then(|| State::of(&path)).transpose().map_err(unkept)?;
 
     let steps_before = journal.steps(&path)?;
     let mut steps = steps_before.clone();
-    match steps.last_mut() {
-        Some(Step::File { written, .. }) if old.is_some_and(|old| written.contains(&old)) => {
-            written.push(digest(content));
-        }
-        _ => {
-            let earlier = old.map(|old| Earlier::keep(&path, old, back_up)).transpose().map_err(unkept)?;
-            steps.push(Step::File { earlier, written: vec![digest(content)] });
-        }
-    }
-    journal.save(&path, steps)?;
+    let continued = steps.pop_if(
+        |step| matches!(step, Step::File { written, .. } if old.is_some_and(|old| written.have_left(old))),
+    );
+    let (earlier, mut digests) = if let Some(Step::File { earlier, written }) = continued {
+        (earlier, written.digests)
+    } else {
+        (old.map(|old| Earlier::keep(&path, old, back_up)).transpose().map_err(unkept)?, Vec::new())
+    };
+    digests.push(digest(content));
+    let save = |modified| {
+        let step =
+            Step::File { earlier: earlier.clone(), written: Writes { digests: digests.clone(), modified } };
+        journal.save(&path, [steps.as_slice(), &[step]].concat())
+    };
+    save(None)?;
 
     let result = write();
-    if result.is_err() && old.is_none() && !path.exists() {
-        journal.save(&path, steps_before)?;
+    match fs::metadata(&path) {
+        Ok(new) => save(Some(new.modified()?))?,
+        Err(_) if old.is_none() => journal.save(&path, steps_before)?,
+        Err(_) => {}
     }
     result
 }
@@ -100,7 +125,9 @@ pub(crate) fn replacing(
 pub fn creating(beside: &Path, create: impl FnOnce() -> io::Result<PathBuf>) -> io::Result<PathBuf> {
     let Some(journal) = Journal::open_for(beside)? else { return create() };
     let path = create()?;
-    journal.add(&path, Step::File { earlier: None, written: vec![digest_of_file(&path)?] })?;
+    let State { digest, modified } = State::of(&path)?;
+    let written = Writes { digests: vec![digest], modified: Some(modified) };
+    journal.add(&path, Step::File { earlier: None, written })?;
     Ok(path)
 }
 
@@ -157,7 +184,13 @@ impl Journal {
         if canonical(path).starts_with(rehearsal) {
             return Ok(None);
         }
-        Self::lock(rehearsal).map(Some).map_err(|_| io::Error::other(ENDED))
+        let journal = Self::lock(rehearsal).map_err(|_| io::Error::other(ENDED))?;
+        let owner = Uid::from_raw(fs::metadata(&journal.path)?.uid());
+        if owner.is_root() || owner == geteuid() {
+            Ok(Some(journal))
+        } else {
+            Err(io::Error::other(OTHER_USER))
+        }
     }
 
     fn add(&self, path: &Path, step: Step) -> io::Result<()> {
@@ -173,8 +206,6 @@ impl Journal {
     fn save(&self, path: &Path, steps: Vec<Step>) -> io::Result<()> {
         let next = self.path.with_file_name(NEXT_HISTORY);
         fs::write(&next, serde_json::to_vec(&History { path: path.into(), steps })?)?;
-        // This tool may run under `sudo` with a strict umask. The rehearsal's directory keeps other users out.
-        fs::set_permissions(&next, Permissions::from_mode(0o644))?;
         // Loses nothing: the new history has all that the old one had.
         fs::rename(next, self.file_for(path))
     }
@@ -190,21 +221,29 @@ impl History {
     }
 }
 
-impl Earlier {
-    fn keep(
-        path: &Path,
-        digest: u64,
-        back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
-    ) -> io::Result<Self> {
-        let metadata = fs::metadata(path)?;
-        let modified = metadata.modified()?;
-        let copy = if metadata.len() == 0 { None } else { Some(back_up(path)?.into()) };
-        Ok(Self { copy, digest, mode: metadata.mode(), modified })
+impl Writes {
+    /// Returns whether a file is as the tools have left it.
+    pub(super) fn have_left(&self, now: State) -> bool {
+        self.digests.contains(&now.digest) && self.modified.is_none_or(|time| time == now.modified)
     }
 }
 
-pub(super) fn digest_of_file(path: &Path) -> io::Result<u64> {
-    Ok(digest(&content_of(path)?))
+impl Earlier {
+    fn keep(
+        path: &Path,
+        state: State,
+        back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
+    ) -> io::Result<Self> {
+        let metadata = fs::metadata(path)?;
+        let copy = if metadata.len() == 0 { None } else { Some(back_up(path)?.into()) };
+        Ok(Self { copy, state, mode: metadata.mode() })
+    }
+}
+
+impl State {
+    pub(super) fn of(path: &Path) -> io::Result<Self> {
+        Ok(Self { digest: digest(&content_of(path)?), modified: fs::metadata(path)?.modified()? })
+    }
 }
 
 /// Reads exactly this file. The crate's usual readers might take a stand-in, and would log an access of the command.

@@ -31,7 +31,8 @@ const ROUTES: &str = "routes.json";
 const REFUSAL: &str = "a rehearsal changes no lasting cluster; do this outside `--rehearse`";
 
 const ESCAPED: &str = "refused, because this program runs within `hsmd exec --rehearse`, but lacks its variable \
-    CLOUDHSM_REHEARSAL; pass that variable on, as in `env -i CLOUDHSM_REHEARSAL=\"$CLOUDHSM_REHEARSAL\" PROGRAM`";
+    CLOUDHSM_REHEARSAL; pass that variable on, as in `env -i CLOUDHSM_REHEARSAL=\"$CLOUDHSM_REHEARSAL\" PROGRAM`, \
+    or after the rehearsal, use a shell that it has not started";
 
 /// The directory of the rehearsal that this program has started itself.
 static ENTERED: OnceLock<PathBuf> = OnceLock::new();

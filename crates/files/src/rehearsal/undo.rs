@@ -1,6 +1,6 @@
 //! Takes back what the [`journal`](super::journal) has recorded, when `hsmd exec --rehearse` ends.
 //!
-//! A file is put back or removed only while it has a content that the tools have written. Otherwise the script has
+//! A file is put back or removed only while it is as the tools have left it. Otherwise the script or a real run has
 //! changed it, and both the file and its earlier content are left.
 
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use zeroize::Zeroizing;
 
-use super::journal::{Earlier, History, JOURNAL, Journal, Step, content_of, digest, digest_of_file};
+use super::journal::{Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest};
 use crate::access_log::canonical;
 use crate::{os_error_text, replace};
 
@@ -29,9 +29,9 @@ pub struct Written {
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the error messages describe the variants")]
 pub enum Obstacle {
-    #[error("the script has changed it since")]
+    #[error("another program has changed it since")]
     Changed,
-    #[error("the script has moved or removed it since")]
+    #[error("another program has moved or removed it since")]
     Gone,
     #[error("the copy of its earlier content has been changed or removed")]
     CopyDamaged,
@@ -61,10 +61,16 @@ pub fn end(rehearsal: &Path) -> io::Result<Vec<Written>> {
     // Loses nothing: nothing else has the new name.
     fs::rename(rehearsal.join(JOURNAL), &closed)?;
 
-    // In reverse order, a directory comes after the files in it.
-    let mut written = Vec::from_iter(histories(&closed)?.into_iter().rev().map(undo));
-    written.reverse();
-    Ok(written)
+    // One path may have to wait for another: a directory for its files, or a hard link for a later write to its twin.
+    let mut histories = histories(&closed)?;
+    let remaining = |histories: &[History]| histories.iter().map(|it| it.steps.len()).sum::<usize>();
+    loop {
+        let before = remaining(&histories);
+        let written = Vec::from_iter(histories.iter_mut().map(undo));
+        if remaining(&histories) == before {
+            return Ok(written);
+        }
+    }
 }
 
 /// Returns what a killed rehearsal has left behind. Nothing is undone, because somebody may rely on the files by now.
@@ -75,7 +81,7 @@ pub fn left_by_killed(rehearsal: &Path) -> Vec<Written> {
         let path = PathBuf::from(path);
         let copies = Vec::from_iter(copies_of(&steps).filter(|copy| copy.exists()));
         let is_as_written = matches!(steps.last(), Some(Step::File { written, .. })
-            if path.is_file() && digest_of_file(&path).is_ok_and(|now| written.contains(&now)));
+            if path.is_file() && State::of(&path).is_ok_and(|now| written.have_left(now)));
         (is_as_written || !copies.is_empty()).then_some(Written {
             path,
             obstacle: Some(Obstacle::Killed),
@@ -95,11 +101,12 @@ fn histories(journal: &Path) -> io::Result<Vec<History>> {
     Ok(histories)
 }
 
-fn undo(History { path, mut steps }: History) -> Written {
-    let path = PathBuf::from(path);
+/// Undoes the steps from the last one on, and removes them from the history, up to the first obstacle.
+fn undo(History { path, steps }: &mut History) -> Written {
+    let path = PathBuf::from(&path);
     while let Some(step) = steps.last() {
         if let Err(obstacle) = undo_step(&path, step) {
-            return Written { path, obstacle: Some(obstacle), copies: copies_of(&steps).collect() };
+            return Written { path, obstacle: Some(obstacle), copies: copies_of(steps).collect() };
         }
         steps.pop();
     }
@@ -121,14 +128,14 @@ fn undo_step(path: &Path, step: &Step) -> Result<(), Obstacle> {
     }
 }
 
-fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &[u64]) -> Result<(), Obstacle> {
-    let now = digest_of_file(path)?;
+fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Result<(), Obstacle> {
+    let now = State::of(path)?;
     match earlier {
         // Loses nothing: a tool has created the file, which still has the tool's content.
-        None if written.contains(&now) => fs::remove_file(path)?,
-        Some(earlier) if written.contains(&now) => put_back(path, earlier)?,
+        None if written.have_left(now) => fs::remove_file(path)?,
+        Some(earlier) if written.have_left(now) => put_back(path, earlier)?,
         // The write has failed, or the script has put the file back itself.
-        Some(earlier) if earlier.digest == now => {}
+        Some(earlier) if earlier.state.digest == now.digest => {}
         None | Some(_) => return Err(Obstacle::Changed),
     }
     // Loses nothing: the file has the content of this copy again.
@@ -138,8 +145,8 @@ fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &[u64]) -> Resul
 fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {
     let content = earlier.copy.as_ref().map_or(Ok(Zeroizing::default()), |copy| content_of(copy.as_ref()));
     match content {
-        Ok(content) if digest(&content) == earlier.digest => {
-            Ok(replace::restore(path, &content, earlier.mode, earlier.modified)?)
+        Ok(content) if digest(&content) == earlier.state.digest => {
+            Ok(replace::restore(path, &content, earlier.mode, earlier.state.modified)?)
         }
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Err(Obstacle::CopyDamaged),
