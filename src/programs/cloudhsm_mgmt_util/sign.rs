@@ -19,7 +19,7 @@ use crate::ui::{self, Input};
 /// authentication data, the signatures and the public key are written into the file itself. The token files of
 /// cloudhsm-cli also hold their own signatures. openssl produces the same signatures.
 ///
-/// On a test cluster, a script or a transcript signs with the directive `#! sign`, which has these options. It also takes
+/// A script or a transcript signs with the directive `#! sign`, which has these options. On a test cluster, it also takes
 /// `--officer NAME` in place of --key, for a throw-away key.
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
