@@ -60,13 +60,13 @@ impl Runner {
     /// Returns whether a script goes on, with a warning, after the directive with this text has failed.
     pub(super) fn passes_over(&self, text: &str, error: &RunnerError, on_error: Option<OnError>) -> bool {
         let cluster = self.clusters.kind;
-        let cannot_be_obeyed_here = matches!(
+        let is_inapplicable = matches!(
             error,
             RunnerError::Malformed(_)
                 | RunnerError::NoFaults(_)
                 | RunnerError::Clusters(ClustersError::NotDevelopment)
         );
-        if !cannot_be_obeyed_here || cluster.accepts_directives {
+        if !is_inapplicable || cluster.accepts_directives {
             return matches!(error, RunnerError::NoDirective);
         }
         match role_of(text) {

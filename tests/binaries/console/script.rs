@@ -25,7 +25,10 @@ fn a_file_stops_at_its_first_failure_and_says_where_it_was() {
     let continued = play(&cluster, &["-f", file, "--on-error", "continue"], "").with_code(1);
     assert_eq!(continued.stdout.matches("Number of users found").count(), 2, "{}", continued.stdout);
     let options = play(&cluster, &["-c", "listUsers", "-c", "xyzzy", "-c", "listUsers"], "").with_code(1);
-    assert!(options.stderr.starts_with("-c:2: unknown command\nstopped at -c:2;"), "{}", options.stderr);
+    assert!(options.stderr.starts_with("-c:2: unknown command\n"), "{}", options.stderr);
+    let options =
+        play(&cluster, &["-c", "listUsers", "-c", "getMValue 3", "-c", "listUsers"], "").with_code(1);
+    assert!(options.stderr.contains("\nstopped at -c:2;"), "{}", options.stderr);
     let piped = play(&cluster, &["--on-error", "stop"], "\nxyzzy\nlistUsers\n").with_code(1);
     assert!(!piped.stdout.contains("Number of users found"), "{}", piped.stdout);
     assert_eq!(piped.stderr, "stdin:2: unknown command\n");
@@ -170,7 +173,9 @@ fn missing_input_is_reported() {
         (&[&login, "createUser CU alice crypto12"], "Not confirmed: the input has ended"),
         (&[&login, "listUsers now then"], "listUsers failed: too many arguments"),
     ] {
-        let options: Vec<&str> = lines.iter().flat_map(|line| ["-c", line]).collect();
+        // Otherwise, the check before the run would find some of these faults, and nothing would run.
+        let options = lines.iter().flat_map(|line| ["-c", line]).chain(["--on-error", "continue"]);
+        let options = Vec::from_iter(options);
         let session = play(&cluster, &options, "").with_code(1);
         assert!(session.stdout.contains(&format!("{reason}\n")), "{}", session.stdout);
         let data = play(&cluster, &[&options[..], &["--output", "json"]].concat(), "").with_code(1);
@@ -220,8 +225,12 @@ fn invalid_utf8_is_reported_in_every_mode() {
             assert_eq!(session.status.code(), Some(1), "{stdout}");
             let [error, summary] = stderr.lines().collect::<Vec<_>>()[..] else { panic!("{stderr}") };
             assert_eq!(error, format!("{name}:2: the line is not valid UTF-8"));
-            assert!(summary.contains(&format!(" at {name}:2;")), "{summary}");
-            assert!(stdout.contains("Line ignored: not valid UTF-8"), "{stdout}");
+            if name == "stdin" {
+                assert!(summary.contains(" at stdin:2;"), "{summary}");
+                assert!(stdout.contains("Line ignored: not valid UTF-8"), "{stdout}");
+            } else {
+                assert!(summary.contains("nothing was run") && stdout.is_empty(), "{summary}\n{stdout}");
+            }
         }
     }
 }

@@ -103,7 +103,7 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
     for (line, first_line) in [
         (format!("{CONSOLE} --rehearse {fault}"), ""),
         (format!("hsmd exec --rehearse cluster {fault} -- {CONSOLE}"), ""),
-        (format!("{CONSOLE} --rehearse --allow-unreachable"), "listUsers\n#! server 1 is back\n"),
+        (format!("{CONSOLE} --rehearse --allow-unreachable"), "help\n#! server 1 is back\n"),
         (
             format!("cat > script; {CONSOLE} --rehearse < script"),
             "# Restart it first.\n#! server 1 is back\n",

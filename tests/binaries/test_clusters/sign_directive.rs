@@ -141,8 +141,10 @@ fn the_files_of_a_test_run_register_no_key_on_another_cluster() {
     let _daemon = cluster.run();
     let config = cluster.path("cloudhsm_mgmt_util.cfg");
     let script = format!("loginHSM CO admin {CO_PASSWORD}\n{REGISTER}");
-    let Exited { stdout, stderr, .. } = run_in(home.path(), console(&[utf8(&config)]), &script).with_code(1);
-    assert!(stderr.contains("warning: ignored #! sign"), "{stderr}");
+    let Exited { stderr, .. } = run_in(home.path(), console(&[utf8(&config)]), &script).with_code(2);
+    assert!(stderr.contains("needs a test cluster"), "{stderr}");
+    let script = script.replace("#! sign", "# sign");
+    let Exited { stdout, .. } = run_in(home.path(), console(&[utf8(&config)]), &script).with_code(1);
     assert!(stdout.contains("admin.pub: a throw-away key of another run"), "{stdout}");
     run_in(home.path(), console(&["sign", "--officer", "admin", "admin.reg"]), "").with_code(2);
     // The officer's own key replaces the files.

@@ -174,7 +174,10 @@ fn a_line_beyond_its_limit_is_named() {
             let exited = read();
             let number = content.lines().count() + 1;
             assert_refused(reader, &exited, &[&format!(":{number}: the line is larger than 65536 bytes\n")]);
-            let errors = exited.stderr.lines().filter(|line| !line.contains(&format!(":{number}; ")));
+            let errors = exited
+                .stderr
+                .lines()
+                .filter(|line| !line.contains(&format!(":{number}; ")) && !line.contains("nothing was run"));
             assert_eq!(errors.count(), 1, "Apart from the script's summary: {}", exited.stderr);
         }
     });
