@@ -52,11 +52,14 @@ fn a_script_signs_the_token_in_the_scratch_directory() {
 fn a_transcript_with_approvals_is_recorded_and_checked_in_rehearsals() {
     let cluster = with_quorum();
     let options = "--config cluster --yes --rehearse";
-    let record = format!("cat > script; cloudhsm_mgmt_util record {options} script > a.transcript");
-    feed(&cluster, &record, &format!("{OFFICER}{APPROVAL}deleteUser CU bob\n")).with_code(0);
+    let record =
+        format!("cat > script; PW=password1 cloudhsm_mgmt_util record {options} script > a.transcript");
+    feed(&cluster, &record, &format!("loginHSM CO admin -env PW\n{APPROVAL}deleteUser CU bob\n"))
+        .with_code(0);
 
-    let log =
-        feed(&cluster, &format!("cloudhsm_mgmt_util check {options} a.transcript"), "").with_code(0).stderr;
+    let log = feed(&cluster, &format!("PW=password1 cloudhsm_mgmt_util check {options} a.transcript"), "")
+        .with_code(0)
+        .stderr;
 
     assert_eq!(changes(&log)[0], "DELETE  user bob(CU)");
 }
