@@ -75,9 +75,15 @@ fn outages_that_release_1_4_recorded_differ_only_in_their_repair_lines() {
     let directory = tempfile::tempdir().unwrap();
     let copy = directory.path().join("outages.transcript");
     let recorded = std::fs::read_to_string("tests/earlier/5da890ca-outages.transcript").unwrap();
-    std::fs::write(&copy, recorded.replace("\nshareKey 6 4", "\nshareKey 6 bob")).unwrap();
+    std::fs::write(&copy, &recorded).unwrap();
 
-    run(&mut console(&["check", "--strict", copy.to_str().unwrap()]), "").with_code(0);
+    run(&mut console(&["check", "--strict", "--update", copy.to_str().unwrap()]), "").with_code(0);
+
+    let updated = std::fs::read_to_string(&copy).unwrap();
+    assert_eq!(updated.lines().count(), recorded.lines().count());
+    for (before, after) in recorded.lines().zip(updated.lines()).filter(|(before, after)| before != after) {
+        assert_eq!(after, before.replace("shareKey 6 4", "shareKey 6 bob"));
+    }
 }
 
 #[test]
