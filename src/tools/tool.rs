@@ -137,10 +137,10 @@ impl Tool {
     /// Returns the intent of a line's command. For `cloudhsm-cli`, the command must be valid, and `line` must include
     /// the lines that continue it.
     pub(crate) fn intent(self, line: &str) -> Option<Intent> {
-        let (word, _) = split(line)?;
+        let (word, arguments) = split(line)?;
         match self {
-            Self::Cmu => cmu::COMMANDS.get(word).map(|command| command.intent),
-            Self::Kmu => kmu::COMMANDS.get(word).map(|command| command.intent),
+            Self::Cmu => cmu::COMMANDS.get(word).map(|command| command.intent_with(arguments)),
+            Self::Kmu => kmu::COMMANDS.get(word).map(|command| command.intent_with(arguments)),
             Self::Cli => cli::intent(line),
         }
     }

@@ -241,12 +241,13 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
     else {
         return state.record_gap("it needs server mode");
     };
-    if state.login.is_none()
-        || source == destination
-        || command.answers.iter().any(|answer| answer.starts_with(['n', 'N']))
-    {
-        return state
-            .record_gap("it needs a login and a second server, and replicate replaces without asking");
+    if state.login.is_none() || source == destination {
+        return state.record_gap("it needs a login and a second server");
+    }
+    let answer = command.answers.first().map(|answer| answer.to_ascii_lowercase());
+    let is_confirmed = state.is_confirmed || matches!(answer.as_deref(), Some("y" | "yes"));
+    if answer.is_some() && !is_confirmed {
+        return state.record_gap("it declines a replacement and goes on, whereas replicate would fail");
     }
     let line = if name == "syncKey" {
         state.with_key_filter(Line::new("key replicate"), "--filter", words.key("key-handle"))
@@ -262,11 +263,11 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
         }
         Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
-    let line = line.with("--source-cluster-id", &state.setting_variable(Origin::Cluster(source)));
-    vec![
-        line.with("--destination-cluster-id", &state.setting_variable(Origin::Cluster(destination)))
-            .and(["--replace"]),
-    ]
+    let [from, to] =
+        [source, destination].map(|server| (server, state.setting_variable(Origin::Cluster(server))));
+    let line = line.with("--source-cluster-id", &from.1).with("--destination-cluster-id", &to.1);
+    state.copy_routes.insert([from, to]);
+    vec![if is_confirmed { line.and(["--replace"]) } else { line }]
 }
 
 /// Returns the name of the quorum service with this number.

@@ -235,6 +235,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     state.login = None;
     state.config.clone_from(&session.config);
     state.selected_server = None;
+    state.is_confirmed = session.is_confirmed;
     state.sync_servers = sync_servers(session);
     let config = session.config.clone().map(|path| state.setting_variable(Origin::Config(path)));
 

@@ -103,8 +103,24 @@ impl Translation {
         let functions = [("$(cli_quote ", QUOTE), ("$(cli_guard ", GUARD)].into_iter();
         let functions =
             functions.filter(|(call, _)| body.contains(call)).map(|(_, text)| format!("{text}\n"));
-        required.map(Variable::presence_check).chain(functions).collect()
+        let routes = self.state.copy_routes.iter().filter_map(|route| route_check(route, &used));
+        required.map(Variable::presence_check).chain(routes).chain(functions).collect()
     }
+}
+
+/// Returns the shell line that ends the script if the two servers of a copy are in one cluster, or `None` unless the
+/// script uses both variables. Within a cluster, `replicate` spreads the newest version, which may be the destination's.
+fn route_check(
+    [(source, from), (destination, to)]: &[(usize, String); 2],
+    used: &BTreeSet<&str>,
+) -> Option<String> {
+    let [from, to] = [from, to].map(|marker| substitute(marker, |variable| variable.name.to_owned()));
+    (used.contains(from.as_str()) && used.contains(to.as_str())).then(|| {
+        format!(
+            "[ \"${from}\" != \"${to}\" ] || {{ echo 'servers {source} and {destination} are in one cluster, where only \
+             cloudhsm_mgmt_util copies in a given direction' >&2; exit 2; }}\n"
+        )
+    })
 }
 
 impl Variable {

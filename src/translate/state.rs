@@ -92,6 +92,10 @@ pub(super) struct State {
     pub(super) selected_server: Option<usize>,
     /// The servers that the session copies from or to, with `syncUser` or `syncKey`.
     pub(super) sync_servers: Vec<usize>,
+    /// The variables with the IDs of the two clusters of each copy, each after its server's number.
+    pub(super) copy_routes: BTreeSet<[(usize, String); 2]>,
+    /// Whether the session runs with `--yes`.
+    pub(super) is_confirmed: bool,
     /// The reasons why the current command's translation is incomplete.
     pub(super) gaps: Vec<String>,
     /// The comment for the current command's translation.

@@ -19,7 +19,7 @@ async fn a_long_batch_is_accepted_only_after_a_login() {
         handles.extend(console.generate(0, KeySpec::GenericSecret { bytes: 3584 }).await);
     }
     let objects = console.send(0, ExtractKeys { handles: handles.clone() }).await.unwrap();
-    let copy = |object| KeyCopy { object, existing: OnConflict::Compare };
+    let copy = |object| KeyCopy { object, existing: OnConflict::Compare, planned: None };
     let copies: Vec<_> = objects.into_iter().map(|object| copy(object.unwrap())).collect();
     assert!(copies.iter().map(|copy| copy.object.0.len()).sum::<usize>() > 2 * MAX_CALL);
     let rows = console.send(1, InsertKeys { copies: copies.clone() }).await.unwrap();

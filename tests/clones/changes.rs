@@ -53,7 +53,8 @@ impl Contents {
             (key.handle, (name(&key.owner), sharers, print))
         };
         let keys = page.keys.iter().map(key).collect();
-        let unstamped = |details| UserDetails { stamps: Default::default(), ..details };
+        let unstamped =
+            |details| UserDetails { stamps: Default::default(), life: Default::default(), ..details };
         let users = users
             .iter()
             .map(|user| ((user.user_type, user.name.clone()), user.details.clone().map(unstamped)));
@@ -129,7 +130,7 @@ impl Change {
                 console.send(server, generate).await.map(drop)
             }
             Self::Share(handle, user) => {
-                console.send(server, ShareKey { handle, users: vec![user], sharing: Sharing::Share }).await
+                console.send(server, ShareKey::new(handle, vec![user], Sharing::Share)).await
             }
             Self::Label(handle, label) => {
                 let attribute = Attribute::Label;

@@ -133,7 +133,7 @@ impl Console {
         self.as_cu_on(server, &owner.name).await;
         let keys = self.send(server, FindKeys::default()).await.unwrap();
         let Some(handle) = keys.first().copied() else { return };
-        let share = ShareKey { handle, users: vec![other.id], sharing: Sharing::Share };
+        let share = ShareKey::new(handle, vec![other.id], Sharing::Share);
         // This is refused if the key is only shared with the user, or both users are the same.
         drop(self.send(server, share).await);
     }
@@ -165,7 +165,7 @@ impl Console {
         to: usize,
         existing: OnConflict,
     ) -> Result<InsertOutcome<UserId>, ServerError> {
-        self.send(to, InsertUser { object: object.clone(), existing }).await
+        self.send(to, InsertUser { object: object.clone(), existing, planned: None }).await
     }
 
     /// Copies users, then keys, from each server to every other one: the order that the refusals suggest.

@@ -53,11 +53,10 @@ async fn the_plan_and_sync_hsm_make_diverged_hsms_equal_despite_faults() {
         let before = contents(&cluster).await;
         let expected: Vec<Contents> =
             before.iter().map(|there| there.overlaid_with(&before[source])).collect();
-        let lines = if round % 2 == 0 {
-            plan(&cluster, source).await
-        } else {
-            format!("server {source}\nsyncHSM all\n")
-        };
+        // The plan leaves out what was deleted or withdrawn, and only `-restore` then makes the servers equal.
+        let planned = if round % 2 == 0 { plan(&cluster, source).await } else { String::new() };
+        let lines =
+            format!("{}server {source}\nsyncHSM all -restore\n", planned.replace("syncHSM all keys\n", ""));
         let mut output = Vec::new();
         for _ in 0..2 {
             output.push(play_with_fault(&mut cluster, &mut random, &lines).await);
@@ -246,8 +245,11 @@ async fn a_bad_object_does_not_stop_the_rest_of_its_batch() {
     altered[60] ^= 1;
     let cut = objects[1][..objects[1].len() - 1].to_vec();
     let batch = [altered, cut, objects[2].clone(), user, Vec::new(), objects[0].clone(), objects[0].clone()];
-    let copy =
-        |object: &Vec<u8>| KeyCopy { object: MaskedObject(object.clone()), existing: OnConflict::Replace };
+    let copy = |object: &Vec<u8>| KeyCopy {
+        object: MaskedObject(object.clone()),
+        existing: OnConflict::Replace,
+        planned: None,
+    };
     let insert = || InsertKeys { copies: batch.iter().map(copy).collect() };
     let rows = console.send(1, insert()).await.unwrap();
     let invalid = Err(Refusal::MaskedObjectInvalid);

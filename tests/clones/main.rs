@@ -68,7 +68,7 @@ async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
     console.as_officer().await;
     console.synchronize().await;
     console.as_cu("alice").await;
-    let share = ShareKey { handle, users: vec![bob], sharing: Sharing::Share };
+    let share = ShareKey::new(handle, vec![bob], Sharing::Share);
     console.send(0, share).await.unwrap();
     console.as_officer().await;
     let compared = console.sync_key(handle, 0, 1, OnConflict::Compare).await;

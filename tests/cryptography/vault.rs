@@ -233,7 +233,8 @@ fn copied(key: &NewKey) -> CopiedObject {
         m_value: 0,
         approved: 0,
         has_encrypted: false,
-        withdrawn: Vec::new(),
+        past: Default::default(),
+        predates_records: false,
         properties: Default::default(),
     })
 }

@@ -38,7 +38,7 @@ fn a_weaker_copy_of_a_key_that_is_not_extractable() {
     }
     assert_eq!(sim.set(BOB, key, Attribute::Extractable, 1), Err(Refusal::AttributeReadOnly));
     let object = sim.mask(BOB, key).unwrap();
-    let copy = sim.insert(BOB, &object, HandleChoice::NewHandle).unwrap();
+    let copy = sim.insert(BOB, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
     assert!(!sim.attributes(BOB, copy).extractable);
 }
 
@@ -97,7 +97,7 @@ fn withdrawing_the_trust_in_a_key() {
     let wrapped = sim.wrap(BOB, key, trusted).unwrap();
     let older = sim.mask(ALICE, trusted).unwrap();
     sim.set(OFFICER, trusted, Trusted, 0).unwrap();
-    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle(Vec::new())] {
         let copy = sim.insert(ALICE, &older, place).unwrap();
         assert!(!sim.attributes(ALICE, copy).trusted);
     }
@@ -130,13 +130,13 @@ fn an_older_copy_of_a_trusted_key() {
     let key = sim.generate_aes(BOB);
     sim.share(ALICE, wrapping, &[BOB]);
     let older = sim.mask(ALICE, wrapping).unwrap();
-    let early = sim.insert(ALICE, &older, HandleChoice::NewHandle).unwrap();
+    let early = sim.insert(ALICE, &older, HandleChoice::NewHandle(Vec::new())).unwrap();
     sim.trust(wrapping);
     sim.set(BOB, key, WrapWithTrusted, 1).unwrap();
     let wrapped = sim.wrap(BOB, key, wrapping).unwrap();
     let decrypts = |sim: &mut Simulation, copy| sim.decrypt(ALICE, copy, &wrapped).is_ok();
     assert!(!decrypts(&mut sim, early), "a copy that was there already");
-    let copy = sim.insert(ALICE, &older, HandleChoice::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &older, HandleChoice::NewHandle(Vec::new())).unwrap();
     assert!(!decrypts(&mut sim, copy), "a copy under another handle");
     assert_eq!(sim.insert(ALICE, &older, HandleChoice::SameHandle), Ok(wrapping));
     assert!(!decrypts(&mut sim, wrapping), "a copy in its place");
@@ -154,7 +154,7 @@ fn an_older_copy_of_a_key_for_trusted_keys() {
     let own = sim.generate_aes(BOB);
     let older = sim.mask(BOB, key).unwrap();
     sim.set(BOB, key, WrapWithTrusted, 1).unwrap();
-    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle(Vec::new())] {
         let copy = sim.insert(BOB, &older, place).unwrap();
         assert_eq!(sim.wrap(BOB, copy, own), Err(Refusal::TrustedKeyNeeded));
     }
@@ -190,7 +190,7 @@ fn an_older_copy_of_the_other_half_of_a_trusted_key() {
         for handle in if public_first { [public, private] } else { [private, public] } {
             sim.send(ALICE, DeleteKey { handle }).unwrap();
         }
-        let copy = sim.insert(ALICE, &older, HandleChoice::NewHandle).unwrap();
+        let copy = sim.insert(ALICE, &older, HandleChoice::NewHandle(Vec::new())).unwrap();
         assert!(sim.attributes(ALICE, copy).wrap_with_trusted, "{public_first}");
     }
 }

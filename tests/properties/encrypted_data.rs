@@ -48,7 +48,7 @@ fn every_key_with_the_same_value_counts() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
     let object = sim.mask(ALICE, key).unwrap();
-    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
     encrypt(&mut sim, copy);
 
     assert_eq!(sim.set(OFFICER, key, Trusted, 1), REFUSED);
@@ -83,7 +83,7 @@ fn the_mark_survives_a_restart_a_copy_and_replication() {
         |sim, key| {
             let object = sim.mask(ALICE, key).unwrap();
             sim.send(ALICE, DeleteKey { handle: key }).unwrap();
-            sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap()
+            sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap()
         },
         |sim, key| {
             let object = sim.mask(OFFICER, key).unwrap();
@@ -111,7 +111,7 @@ fn the_mark_outlives_the_key_that_has_encrypted() {
     let mut sim = Simulation::new();
     let key = sim.generate_aes(ALICE);
     let unmarked = sim.mask(ALICE, key).unwrap();
-    let earlier_copy = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle).unwrap();
+    let earlier_copy = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle(Vec::new())).unwrap();
     encrypt(&mut sim, key);
     sim.send(ALICE, DeleteKey { handle: key }).unwrap();
     assert_eq!(sim.set(OFFICER, earlier_copy, Trusted, 1), REFUSED);
@@ -119,7 +119,7 @@ fn the_mark_outlives_the_key_that_has_encrypted() {
     sim.send(ALICE, DeleteKey { handle: earlier_copy }).unwrap();
     sim.world.hsm = sim.world.hsm.clone_as(hsm::Identity::default());
     sim.log_in();
-    let from_file = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle).unwrap();
+    let from_file = sim.insert(ALICE, &unmarked, HandleChoice::NewHandle(Vec::new())).unwrap();
     assert_eq!(sim.set(OFFICER, from_file, Trusted, 1), REFUSED);
 }
 
@@ -142,15 +142,15 @@ fn a_copy_under_another_handle_is_refused_only_if_it_would_stop_a_key_from_decry
     let key = sim.generate_aes(ALICE);
     let untrusted = sim.world.hsm.clone();
     let object = sim.mask(ALICE, key).unwrap();
-    let twin = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+    let twin = sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
     sim.trust(twin);
     let trusted = sim.mask(OFFICER, twin).unwrap();
     sim.world.hsm = untrusted;
     encrypt(&mut sim, key);
     let encrypted = sim.world.hsm.clone();
 
-    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
-        let insert = |sim: &mut Simulation, caller| sim.insert(caller, &trusted, place).map(|_| ());
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle(Vec::new())] {
+        let insert = |sim: &mut Simulation, caller| sim.insert(caller, &trusted, place.clone()).map(|_| ());
         sim.world.hsm = encrypted.clone();
         assert_eq!(insert(&mut sim, OFFICER), REFUSED);
         // A CU's copy has only the mark, which does not affect a key that is not guarded.
@@ -196,7 +196,8 @@ fn the_copies_of_a_pair_that_has_given_up_its_data_are_inserted_together_or_with
     sim.insert(OFFICER, &public, HandleChoice::SameHandle).unwrap();
 
     sim.world.hsm = untrusted;
-    let copies = [public, private].map(|object| KeyCopy { object, existing: OnConflict::Replace });
+    let copies =
+        [public, private].map(|object| KeyCopy { object, existing: OnConflict::Replace, planned: None });
     let rows = sim.send(OFFICER, InsertKeys { copies: copies.into() }).unwrap();
     assert_eq!(rows, [pair[0], pair[1]].map(|key| Ok(InsertOutcome::Replaced(key))));
 }

@@ -75,7 +75,7 @@ fn a_key_is_shared_with_one_to_eight_others() {
     sim.world.apply(users.collect());
     let handle = sim.generate_aes(ALICE);
     let change = |sim: &mut Simulation, users: &[UserId], sharing| {
-        sim.send(ALICE, ShareKey { handle, users: users.to_vec(), sharing })
+        sim.send(ALICE, ShareKey::new(handle, users.to_vec(), sharing))
     };
     assert_eq!(change(&mut sim, &[], Sharing::Share), Err(Refusal::InvalidInput));
     assert_eq!(change(&mut sim, &[], Sharing::Unshare), Err(Refusal::InvalidInput));
@@ -94,7 +94,7 @@ fn only_token_keys_that_are_not_public_are_shared() {
     let session = sim.send(ALICE, GenerateKey { spec: AES, template }).unwrap()[0];
     let public = sim.generate(ALICE, RSA)[0];
     for handle in [session, public] {
-        let share = ShareKey { handle, users: vec![id(BOB)], sharing: Sharing::Share };
+        let share = ShareKey::new(handle, vec![id(BOB)], Sharing::Share);
         assert_eq!(sim.send(ALICE, share), Err(Refusal::InvalidInput));
     }
 }

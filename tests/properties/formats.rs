@@ -205,11 +205,9 @@ fn the_stores_format_is_the_first_releases() {
     let mut world = World::new();
     world.create_users(1);
     // The first release had no stamps.
-    world
-        .history
-        .last_mut()
-        .unwrap()
-        .retain(|event| !matches!(event, Event::CredentialsStamped { .. } | Event::AccountsChanged(_)));
+    world.history.last_mut().unwrap().retain(|event| {
+        !matches!(event, Event::CredentialsStamped { .. } | Event::LifeSet { .. } | Event::AccountsChanged(_))
+    });
     let user = "0302040106757365725f300870617373776f72640000";
     let response = "080304ace486ca393f3f9a70de9d05377bdc60cb4862b88d407aef11a64c944389ed0504\
         01030870617373776f726400";

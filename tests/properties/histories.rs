@@ -40,6 +40,11 @@ struct Oracle {
     /// has not heard of, because the two have an HSM in common.
     is_loose: bool,
     has_deletion: bool,
+    /// The steps that have deleted a user, and those that have restored the key.
+    user_deletions: BTreeSet<u32>,
+    restorations: BTreeSet<u32>,
+    /// Those of these steps that a copy may have carried from its source. Whether it has, depends on the dots.
+    maybe_relayed: BTreeSet<u32>,
 }
 
 impl Oracle {
@@ -56,6 +61,24 @@ impl Oracle {
         }
     }
 
+    /// Records what a copy carries from its source, who has heard of `source`: the withdrawals, with the grants that
+    /// have undone them. Where the copy only passes a withdrawal on, it makes none of its own.
+    fn relay(&mut self, source: &Heard, destination: usize, effects: &mut [(Field, Effect)]) {
+        for (right, effect) in effects.iter_mut().filter(|(field, _)| RIGHTS.contains(field)) {
+            if *effect == Effect::Takes
+                && self.of(source, right).any(|(_, effect, _)| *effect != Effect::Gives)
+            {
+                *effect = Effect::MayTake;
+            }
+        }
+        let is_uncertain =
+            |step: &u32| self.user_deletions.contains(step) || self.restorations.contains(step);
+        self.maybe_relayed.extend(source.iter().map(|(step, _)| *step).filter(is_uncertain));
+        let is_relayed =
+            |(step, field): &&(u32, Field)| RIGHTS.contains(field) && !self.user_deletions.contains(step);
+        self.heard[destination].extend(source.iter().filter(is_relayed));
+    }
+
     fn of<'a>(
         &'a self,
         heard: &'a Heard,
@@ -70,8 +93,11 @@ impl Oracle {
         for right in RIGHTS {
             let grants = || self.of(heard, right).filter(|(_, effect, _)| **effect == Effect::Gives);
             let is_undone = |step| grants().any(|(_, _, past)| past.contains(&(step, right)));
-            let may_be_undone =
-                |step| is_undone(step) || (self.is_loose && grants().any(|(grant, ..)| grant > step));
+            let may_be_undone = |step| {
+                is_undone(step)
+                    || ((self.is_loose || self.maybe_relayed.contains(&step))
+                        && grants().any(|(grant, ..)| grant > step))
+            };
             let mut others = self.of(heard, right).filter(|(_, effect, _)| **effect != Effect::Gives);
             if holds(key, right) {
                 if let Some((step, ..)) =
@@ -102,11 +128,16 @@ impl Oracle {
         Ok(())
     }
 
-    /// Returns whether the key has an insertion that no deletion has heard of.
-    fn exists(&self, heard: &Heard) -> bool {
+    /// Returns whether the key may exist, or may be gone. It exists if it has an insertion that no deletion has heard of.
+    fn allows_existence(&self, heard: &Heard, exists: bool) -> bool {
         let with = |wanted: Effect| self.of(heard, "copies").filter(move |(_, effect, _)| **effect == wanted);
-        with(Effect::Gives)
-            .any(|(step, ..)| with(Effect::Takes).all(|(_, _, past)| !past.contains(&(step, "copies"))))
+        let mut surviving = with(Effect::Gives)
+            .map(|(step, ..)| step)
+            .filter(|step| with(Effect::Takes).all(|(_, _, past)| !past.contains(&(*step, "copies"))));
+        let may_be_deleted = |step| {
+            self.maybe_relayed.contains(&step) && with(Effect::Takes).any(|(deletion, ..)| deletion > step)
+        };
+        if exists { surviving.next().is_some() } else { surviving.all(may_be_deleted) }
     }
 }
 
@@ -145,15 +176,15 @@ fn effect_of(command: &[&str]) -> (Field, Effect) {
 }
 
 /// A small generator, so that a seed gives the same history with every version of every library.
-struct Random(u64);
+pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
-    fn below(&mut self, bound: usize) -> usize {
+    pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         usize::try_from(self.0 >> 33).unwrap() % bound
     }
 
-    fn pick<'a>(&mut self, choices: &[&'a str]) -> &'a str {
+    pub(crate) fn pick<'a>(&mut self, choices: &[&'a str]) -> &'a str {
         choices[self.below(choices.len())]
     }
 
@@ -214,6 +245,7 @@ fn run_step(replay: &mut Replay, oracle: &mut Oracle, step: &str) {
         return;
     }
     let number = replay.steps();
+    oracle.user_deletions.extend(words.contains(&"deleteUser").then_some(number));
     let heard_by = |word| oracle.heard[numbers(word)[0]].clone();
     match words[1..] {
         ["pull", from] => {
@@ -226,7 +258,12 @@ fn run_step(replay: &mut Replay, oracle: &mut Oracle, step: &str) {
         ["clock" | "createUser", _] | ["restart"] => {}
         ["copy" | "restrict" | "template", _] | ["restore"] => {
             // A copy sets all rights, so the result shows the object. Only a deleted key may keep an earlier label.
-            let effects = effects_of_copy(&replay.key(on[0]).unwrap(), before[on[0]].as_ref());
+            let mut effects = effects_of_copy(&replay.key(on[0]).unwrap(), before[on[0]].as_ref());
+            if words[1] == "copy" {
+                let source = heard_by(words[2]);
+                oracle.relay(&source, on[0], &mut effects);
+            }
+            oracle.restorations.extend(before[on[0]].is_none().then_some(number));
             effects.into_iter().for_each(|effect| oracle.add(number, effect, &on, &on));
             if words[1] == "template" {
                 oracle.add(number, ("template", Effect::Gives), &on, &on);
@@ -268,7 +305,9 @@ fn check_history(seed: u64, has_late_commits: bool, has_deletions: bool) -> usiz
         for (member, heard) in oracle.heard.iter().enumerate() {
             let key = replay.key(member);
             let verdict = match &key {
-                _ if key.is_some() != oracle.exists(heard) => Err(format!("exists: {}", key.is_some())),
+                _ if !oracle.allows_existence(heard, key.is_some()) => {
+                    Err(format!("exists: {}", key.is_some()))
+                }
                 Some(key) => oracle.judge(heard, key),
                 None => Ok(()),
             };

@@ -59,7 +59,7 @@ fn properties_survive_events_snapshots_copies_and_replication() {
         states.push(member.record(key).unwrap().hash());
 
         let object = sim.mask(ALICE, handle).unwrap();
-        let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+        let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
         assert_eq!(properties_on(&sim.world.hsm, copy), expected);
 
         // Earlier releases wrote the first variant that could hold the key's properties.

@@ -153,7 +153,7 @@ fn copies_have_the_templates_and_a_copy_without_them_does_not_remove_them() {
     let key = generate(&mut sim, &own);
     let object = sim.mask(ALICE, key).unwrap();
     let older = altered(&object, |copied| copied.properties.templates = None);
-    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle(Vec::new())] {
         let handle = sim.insert(ALICE, &object, place).unwrap();
         assert_eq!(sim.send(ALICE, ReadKeyTemplates { handle }).as_ref(), Ok(&own));
     }

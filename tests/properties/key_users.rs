@@ -107,7 +107,7 @@ impl Simulation {
 
     pub(crate) fn share(&mut self, caller: SessionId, handle: KeyHandle, others: &[SessionId]) {
         let users = others.iter().map(|other| id(*other)).collect();
-        self.send(caller, ShareKey { handle, users, sharing: Sharing::Share }).unwrap();
+        self.send(caller, ShareKey::new(handle, users, Sharing::Share)).unwrap();
     }
 
     pub(crate) fn trust(&mut self, handle: KeyHandle) {

@@ -260,7 +260,7 @@ fn request() -> impl Strategy<Value = TestRequest> {
             TestRequest(Request::SetAttribute(SetAttribute { handle, attribute, value }))
         }),
         4 => (handle(), users(), sharing).prop_map(|(handle, users, sharing)| {
-            TestRequest(Request::ShareKey(ShareKey { handle, users, sharing }))
+            TestRequest(Request::ShareKey(ShareKey::new(handle, users, sharing)))
         }),
         4 => wrap_request(),
         1 => handle().prop_map(|handle| TestRequest(Request::DescribeKey(DescribeKey { handle }))),

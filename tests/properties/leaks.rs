@@ -149,7 +149,7 @@ impl Scenario {
                 let (handle, _) = handle?;
                 let users = vec![id([ALICE, BOB, CARL][second % 3])];
                 let sharing = if flag { Sharing::Share } else { Sharing::Unshare };
-                let _ = self.sim.send(caller, ShareKey { handle, users, sharing });
+                let _ = self.sim.send(caller, ShareKey::new(handle, users, sharing));
             }
             MoveKind::Wrap => self.wrap(caller, handle?, second)?,
             MoveKind::Unwrap => {
@@ -174,7 +174,7 @@ impl Scenario {
             }
             MoveKind::Insert => {
                 let object = self.objects.get(second % self.objects.len().max(1))?.clone();
-                let place = if flag { HandleChoice::NewHandle } else { HandleChoice::SameHandle };
+                let place = if flag { HandleChoice::NewHandle(Vec::new()) } else { HandleChoice::SameHandle };
                 // An officer's copy may restore an earlier state, which is an officer's right.
                 let caller = if caller == OFFICER { BOB } else { caller };
                 let _ = self.sim.insert(caller, &object, place);

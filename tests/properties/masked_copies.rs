@@ -29,14 +29,14 @@ fn users_copy_their_own_keys_and_officers_any() {
     assert_eq!(sim.mask(BOB, key), Err(Refusal::KeyAccessDenied));
     let object = sim.mask(ALICE, key).unwrap();
     assert_eq!(sim.mask(OFFICER, key), Ok(object.clone()));
-    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle] {
+    for place in [HandleChoice::SameHandle, HandleChoice::NewHandle(Vec::new())] {
         assert_eq!(sim.insert(BOB, &object, place), Err(Refusal::KeyAccessDenied));
     }
     // The copy names bob as its owner, but the existing key is not his.
     let owner = (UserType::Cu, "bob".to_owned());
     let bobs = altered(&object, |copied| copied.owner = owner);
     assert_eq!(sim.insert(BOB, &bobs, HandleChoice::SameHandle), Err(Refusal::KeyAccessDenied));
-    assert!(sim.insert(OFFICER, &object, HandleChoice::NewHandle).is_ok());
+    assert!(sim.insert(OFFICER, &object, HandleChoice::NewHandle(Vec::new())).is_ok());
 }
 
 #[test]
@@ -90,7 +90,10 @@ fn a_copy_with_fewer_approvals_is_older() {
         }
         for older in [with(2, 2), with(3, 0)] {
             assert_eq!(insert(&mut sim, &older, OnConflict::Compare), Err(Refusal::CopyIsOlder));
-            assert_eq!(sim.insert(OFFICER, &older, HandleChoice::NewHandle), Err(Refusal::CopyIsOlder));
+            assert_eq!(
+                sim.insert(OFFICER, &older, HandleChoice::NewHandle(Vec::new())),
+                Err(Refusal::CopyIsOlder)
+            );
         }
         let same = insert(&mut sim, &with(2, 3), OnConflict::Compare);
         assert_eq!(
@@ -147,7 +150,7 @@ fn a_copy_is_guarded_only_if_its_key_is() {
     let guarded = sim.generate_aes(ALICE);
     sim.set(ALICE, guarded, Attribute::WrapWithTrusted, 1).unwrap();
     let object = sim.mask(ALICE, key).unwrap();
-    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
     assert!(!sim.attributes(ALICE, copy).wrap_with_trusted);
 }
 
@@ -202,7 +205,7 @@ fn a_copied_user_is_compared_and_replaced_when_logged_out() {
     let mut sim = Simulation::new();
     let object = sim.send(OFFICER, ExtractUser { id: id(ALICE) }).unwrap();
     let send = |sim: &mut Simulation, object: &MaskedObject, existing| {
-        sim.send(OFFICER, InsertUser { object: object.clone(), existing })
+        sim.send(OFFICER, InsertUser { object: object.clone(), existing, planned: None })
     };
     let user = id(ALICE);
     for existing in [OnConflict::Compare, OnConflict::Replace] {

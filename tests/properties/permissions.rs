@@ -13,6 +13,7 @@ use protocol::cipher::{
 use protocol::compare::{PrintKeys, PrintUsers};
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::device::{DescribeHsm, DescribePartition, ListMembers};
+use protocol::direction::{Account, RecallPast};
 use protocol::fence::FenceKey;
 use protocol::import::ImportKey;
 use protocol::key::{
@@ -27,6 +28,7 @@ use protocol::masked::{
     ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertUser, ListLeftOut,
     MaskedObject, OnConflict,
 };
+use protocol::mirror::{ProveDeletions, RepeatKeyDeletions, RepeatUserDeletion};
 use protocol::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, RegisterTrustAnchor, SetMutualTls, TrustAnchor,
 };
@@ -80,6 +82,7 @@ fn permissions_are_those_of_the_guide() {
             application_rows(),
             quorum_rows(*caller),
             mutual_tls_rows(),
+            mirror_rows(),
         ]
         .concat();
         let named: BTreeSet<_> = rows.iter().map(|(request, _)| request.name()).collect();
@@ -115,6 +118,18 @@ fn refusal(request: &Request, caller: Caller) -> Option<Refusal> {
     }
 }
 
+fn mirror_rows() -> Vec<Row> {
+    let account = Account::new(UserType::Cu, "victim");
+    let user = RepeatUserDeletion { account, deletion: Default::default(), ended_shares: Default::default() };
+    let keys = RepeatKeyDeletions { proof: MaskedObject(vec![1]), keys: Vec::new() };
+    vec![
+        (Request::RecallPast(RecallPast::default()), &[CO, CU, AU]),
+        (Request::ProveDeletions(ProveDeletions { keys: Vec::new() }), &[CO, CU, AU]),
+        (Request::RepeatKeyDeletions(keys), &[CO, CU, AU]),
+        (Request::RepeatUserDeletion(user), &[CO]),
+    ]
+}
+
 fn user_rows(caller: Caller) -> Vec<Row> {
     let own_type = caller.unwrap_or(UserType::Cu);
     let user_type = UserType::Cu;
@@ -133,7 +148,7 @@ fn user_rows(caller: Caller) -> Vec<Row> {
     let digest = GetDigest { purpose: Purpose::Login, user_type: own_type, name: "caller".to_owned() };
     // No user has this ID.
     let extract = ExtractUser { id: UserId(99) };
-    let insert = InsertUser { object: MaskedObject(vec![1]), existing: OnConflict::Compare };
+    let insert = InsertUser { object: MaskedObject(vec![1]), existing: OnConflict::Compare, planned: None };
     vec![
         (Request::DescribeHsm(DescribeHsm), ANYBODY),
         (Request::DescribePartition(DescribePartition), ANYBODY),
@@ -186,7 +201,7 @@ fn key_rows() -> Vec<Row> {
         (Request::AmendKey(AmendKey { handle, amendment: Amendment::Unmodifiable }), &[CU]),
         (set(Attribute::Encrypt), &[CU]),
         (set(Attribute::Trusted), &[CO]),
-        (Request::ShareKey(ShareKey { handle, users, sharing }), &[CU]),
+        (Request::ShareKey(ShareKey::new(handle, users, sharing)), &[CU]),
         (Request::SetKeyQuorum(SetKeyQuorum { handle, m: 2 }), &[CU]),
         (Request::Sign(Sign { handle, mechanism, hash: vec![0; 32] }), &[CU]),
         (Request::ListKeys(ListKeys { user: None, hash: true }), &[CO, AU]),

@@ -73,6 +73,7 @@ fn hsm2m_shares_a_key_with_seven_users_and_not_with_eight() {
     sim.world.apply(users.chain([Event::TypeSet(ClusterType::Hsm2mFips)]).collect());
     let handle = sim.generate_aes(ALICE);
     let share = |ids: std::ops::Range<u32>| ShareKey {
+        absent: Vec::new(),
         handle,
         users: ids.map(UserId).collect(),
         sharing: Sharing::Share,

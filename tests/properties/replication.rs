@@ -2,7 +2,7 @@
 
 use hsm::{Event, Verdict};
 use protocol::Refusal;
-use protocol::dots::{ChangeContext, Dot};
+use protocol::dots::{ChangeContext, Dot, Dots};
 use protocol::key::{ShareKey, Sharing};
 use protocol::user::UserType;
 
@@ -209,7 +209,7 @@ fn a_guard_beats_a_concurrent_copy_that_lifts_it() {
 fn forge(replay: &mut Replay, command: &[&str], alter: impl FnOnce(&mut ChangeContext)) -> Verdict {
     let (caller, request) = replay.request(0, command).unwrap();
     let world = &mut replay.members[0].world;
-    let mut context = world.hsm.change_context(&request, &world.stamper, world.now);
+    let mut context = world.hsm.change_context(&request, &[], &world.stamper, world.now);
     alter(&mut context);
     world.terms.context = Some(context);
     let verdict = world.execute(&request, caller).verdict;
@@ -221,7 +221,8 @@ fn forge(replay: &mut Replay, command: &[&str], alter: impl FnOnce(&mut ChangeCo
 fn a_forged_withdrawal_grants_nothing() {
     let mut replay = play("012 unextractable");
     forge(&mut replay, &["unextractable"], |context| {
-        context.fresh = Dot { stamp: 1, actor: context.seen.open_actors().next().unwrap() };
+        context.fresh =
+            Dot { stamp: 1, actor: context.rights.values().flat_map(Dots::open_dots).next().unwrap().actor };
     });
     assert!(!replay.play("settle").key(0).unwrap().attributes.extractable);
 }
@@ -231,7 +232,7 @@ fn an_owner_cannot_lift_the_guard_of_another_member_with_its_dots() {
     let mut replay = play("1 wrap_with_trusted 1");
     let (_, request) = replay.request(1, &["wrap_with_trusted", "1"]).unwrap();
     let world = &replay.members[1].world;
-    let seen = world.hsm.change_context(&request, &world.stamper, world.now);
+    let seen = world.hsm.change_context(&request, &[], &world.stamper, world.now);
     forge(&mut replay, &["wrap_with_trusted", "0"], |context| context.join(&seen));
     assert!(replay.play("settle").key(0).unwrap().attributes.wrap_with_trusted);
 }
@@ -256,8 +257,41 @@ fn a_context_for_another_key_is_refused() {
 fn an_unshare_of_several_users_is_one_withdrawal_of_each() {
     let mut replay = play("settle");
     let users = ["bob", "carol"].map(|name| replay.members[0].user(name)).to_vec();
-    replay.members[0].send(ALICE, 1, ShareKey { handle: HANDLE, users, sharing: Sharing::Unshare }).unwrap();
+    replay.members[0].send(ALICE, 1, ShareKey::new(HANDLE, users, Sharing::Unshare)).unwrap();
     assert_eq!(replay.play("1 pull 0; 1 share carol").settled_shares(), "carol");
+}
+
+#[test]
+fn a_grant_to_several_users_closes_only_what_it_has_seen_of_each() {
+    let mut replay = play("0 unshare bob; 0 clock 50; 01 unshare carol");
+    let users = ["bob", "carol"].map(|name| replay.members[1].user(name)).to_vec();
+    replay.members[1].send(ALICE, 1, ShareKey::new(HANDLE, users, Sharing::Share)).unwrap();
+    assert_eq!(replay.settled_shares(), "carol");
+}
+
+#[test]
+fn an_unshare_ends_the_share_that_waits_for_a_missing_user() {
+    let unshare = |sequence: &str, name: &str| {
+        let mut replay = play(sequence);
+        let request = ShareKey {
+            absent: vec![name.to_owned()],
+            ..ShareKey::new(HANDLE, Vec::new(), Sharing::UnshareIfShared)
+        };
+        replay.members[1].send(ALICE, 1, request).map(|()| replay.play("1 createUser bob").shares(1))
+    };
+    assert_eq!(unshare("1 lose bob", "bob"), Ok("carol".to_owned()));
+    assert_eq!(unshare("1 lose bob", "erin"), Ok("bob,carol".to_owned()));
+    assert_eq!(unshare("012 restrict quorum-3; 1 lose bob", "bob"), Err(Refusal::MxnAuthFailed));
+}
+
+#[test]
+fn an_owners_copy_brings_back_no_right_of_a_quorum_key() {
+    for (quorum, expected) in [("quorum-2", Err(Refusal::CopyIsOlder)), ("nothing", Ok(()))] {
+        let mut replay = play(&format!("012 restrict {quorum}; 0 deleteUser bob; 0 createUser bob"));
+        assert_eq!(replay.run("0 owners-copy 1"), expected);
+        // The other direction withdraws, and a CO may do either.
+        replay.play("2 owners-copy 0; 2 owners-copy 0; 0 copy 1; 0 owners-copy 1");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use protocol::Refusal;
 use protocol::attribute::Attribute;
 use protocol::creation::{CreateKeys, KeySource};
 use protocol::fence::FenceKey;
-use protocol::key::{DescribeKey, GenerateByTemplate};
+use protocol::key::{DeleteKey, DescribeKey, GenerateByTemplate, ShareKey, Sharing};
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey, ListLeftOut, OnConflict};
 use protocol::right::Right;
 use protocol::user::UserType;
@@ -107,9 +107,14 @@ fn a_creation_has_the_same_record_on_every_member() {
 /// Inserts `object` under a new handle on member 0, and returns what was left out, and the result.
 fn insert_anew(replay: &mut Replay, object: CopiedKey) -> (Vec<Right>, Result<CopiedKey, Refusal>) {
     let member = &mut replay.members[0];
-    let insert = InsertKey { place: HandleChoice::NewHandle, ..insertion(object, OnConflict::Compare) };
-    let left_out = member.send(ALICE, 1, ListLeftOut { object: insert.object.clone() }).unwrap();
-    (left_out, member.send(ALICE, 2, insert).map(|outcome| member.key(*outcome.id()).unwrap()))
+    let insert =
+        InsertKey { place: HandleChoice::NewHandle(Vec::new()), ..insertion(object, OnConflict::Compare) };
+    let id = 10 * member.world.history.len() as u128;
+    let left_out = member.send(ALICE, id, ListLeftOut { object: insert.object.clone() }).unwrap();
+    (
+        [left_out.withdrawn, left_out.missing].concat(),
+        member.send(ALICE, id + 1, insert).map(|outcome| member.key(*outcome.id()).unwrap()),
+    )
 }
 
 #[test]
@@ -140,6 +145,41 @@ fn an_old_masked_object_gives_back_nothing_that_was_withdrawn() {
             rights(&plain_key()).into_iter().filter(|right| !expected.contains(right)).collect();
         assert_eq!(rights(&inserted.unwrap()), kept, "{sequence}");
     }
+}
+
+#[test]
+fn an_old_masked_object_gives_back_nothing_that_was_withdrawn_from_an_earlier_insertion() {
+    let bob = [Right::Share("bob".to_owned())];
+    let mut replay = play("012 delete");
+    let mut id = 1000;
+    let mut share = |replay: &mut Replay, handle, sharing| {
+        id += 1;
+        let request = ShareKey::new(handle, vec![replay.members[0].user("bob")], sharing);
+        replay.members[0].send(ALICE, id, request).unwrap();
+    };
+    let (left_out, first) = insert_anew(&mut replay, plain_key());
+    let first = first.unwrap().handle;
+    assert_eq!(left_out, []);
+
+    share(&mut replay, first, Sharing::Unshare);
+    assert_eq!(insert_anew(&mut replay, plain_key()).0, bob);
+    replay.members[0].send(ALICE, 1, DeleteKey { handle: first }).unwrap();
+    let (left_out, third) = insert_anew(&mut replay, plain_key());
+    assert_eq!(left_out, bob);
+
+    // A later grant counts, also in a file whose key is gone by now.
+    let third = third.unwrap().handle;
+    share(&mut replay, third, Sharing::Share);
+    let file = replay.members[0].key(third).unwrap();
+    replay.members[0].send(ALICE, 2, DeleteKey { handle: third }).unwrap();
+    assert_eq!(insert_anew(&mut replay, file).0, []);
+}
+
+#[test]
+fn a_masked_object_keeps_the_share_of_a_user_whose_namesake_was_deleted() {
+    let mut replay = play("012 deleteUser bob; 012 createUser bob; 1 share bob; 0 lose key");
+    let file = replay.key(1).unwrap();
+    assert_eq!(insert_anew(&mut replay, file).0, []);
 }
 
 #[test]

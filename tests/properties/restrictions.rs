@@ -158,7 +158,8 @@ pub(crate) fn plain_key() -> CopiedKey {
         m_value: 0,
         approved: 0,
         properties: KeyProperties::default(),
-        withdrawn: Vec::new(),
+        past: Default::default(),
+        predates_records: false,
         has_encrypted: false,
     }
 }

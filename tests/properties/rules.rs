@@ -147,7 +147,7 @@ fn records_name_operations_and_keys() {
     assert_eq!(recorded(&sim), Some((0xf0, (pair[1], none))));
     sim.mask(ALICE, pair[0]).unwrap();
     assert_eq!(recorded(&sim), Some((0xf0, (none, pair[0]))));
-    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle).unwrap();
+    let copy = sim.insert(ALICE, &object, HandleChoice::NewHandle(Vec::new())).unwrap();
     assert_eq!(recorded(&sim), Some((0xf1, (copy, none))));
     let key = sim.generate_aes(ALICE);
     let wrapping = sim.generate_aes(ALICE);

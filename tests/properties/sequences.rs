@@ -185,14 +185,14 @@ impl Replay {
             if let Verdict::Refused(refusal) = world.dry_run(&request, caller).verdict {
                 return Err(refusal);
             }
-            context.join(&world.hsm.change_context(&request, &world.stamper, world.now));
+            context.join(&world.hsm.change_context(&request, &[], &world.stamper, world.now));
             commits.push(Commit { member, id, caller, request, context: None });
         }
         // A client also asks the members that lack a key which it deletes.
         for member in self.members.iter().filter(|member| words == ["delete"] && member.key(HANDLE).is_none())
         {
             let world = &member.world;
-            context.join(&world.hsm.change_context(&commits[0].request, &world.stamper, world.now));
+            context.join(&world.hsm.change_context(&commits[0].request, &[], &world.stamper, world.now));
         }
         for commit in &mut commits {
             commit.context = commit.request.has_context().then(|| context.clone());
@@ -214,7 +214,7 @@ impl Replay {
         let handle = HANDLE;
         let replace = |key| insertion(key, OnConflict::Replace).into_request();
         let share = |name: &str, sharing| {
-            ShareKey { handle, users: vec![self.members[member].user(name)], sharing }.into_request()
+            ShareKey::new(handle, vec![self.members[member].user(name)], sharing).into_request()
         };
         let set = |attribute: Attribute, value| {
             let caller = if attribute.set_by() == SetBy::Officer { OFFICER } else { ALICE };

@@ -141,7 +141,7 @@ fn a_copied_user_comes_with_its_key() {
     let Event::QuorumKeySet { key, .. } = officers::registered(0, true) else { panic!("it registers a key") };
     let copied = CopiedUser { name: "dora".to_owned(), quorum_key: key, ..copied };
     let object = MaskedObject(encode(&CopiedObject::User(copied)).unwrap().to_vec());
-    let insert = InsertUser { object, existing: OnConflict::Compare };
+    let insert = InsertUser { object, existing: OnConflict::Compare, planned: None };
     assert_eq!(sim.send(OFFICER, insert), Ok(InsertOutcome::Created(UserId(7))));
     let users = sim.world.users();
     assert!(users.last().is_some_and(|dora| dora.quorum_key && dora.second_factor));

@@ -7,6 +7,8 @@
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
 
+use postcard::experimental::serialized_size;
+
 use super::hash::sha256;
 use super::{
     Accepted, Context, Decide, Hsm, Key, PasswordHash, Record, RuleError, RuleResult, User, Work, WorkOutput,
@@ -16,7 +18,9 @@ use protocol::compare::{
     Fingerprint, KeyFingerprint, KeyFingerprints, PAGE, PrintKeys, PrintUsers, UserDetails, UserFingerprint,
     UserFingerprints,
 };
+use protocol::direction::Life;
 use protocol::key::KeyHandle;
+use protocol::right::Right;
 use protocol::user::UserId;
 
 /// A CO or the appliance user (AU) gets the fingerprints of all users. A CU gets only the IDs, types and names, as from
@@ -38,7 +42,9 @@ impl Decide for PrintUsers {
             id: *id,
             user_type: user.user_type,
             name: user.name.as_str().to_owned(),
-            details: prints.next().map(|prints| details(user, *prints, context.hsm.stamps_of(*id))),
+            details: prints
+                .next()
+                .map(|prints| details(user, *prints, context.hsm.stamps_of(*id), context.hsm.lives.of(*id))),
         };
         Ok(Accepted::read(UserFingerprints { family, users: users().map(row).collect() }))
     }
@@ -66,7 +72,12 @@ impl Decide for PrintKeys {
 
 /// Returns a user's details. `method` is the fingerprint of the password hash's algorithm, cost and salt, and
 /// `password` is the fingerprint of the whole hash.
-fn details(user: &User, (method, password): (Fingerprint, Fingerprint), stamps: Stamps) -> UserDetails {
+fn details(
+    user: &User,
+    (method, password): (Fingerprint, Fingerprint),
+    stamps: Stamps,
+    life: Life,
+) -> UserDetails {
     UserDetails {
         method,
         password,
@@ -74,6 +85,7 @@ fn details(user: &User, (method, password): (Fingerprint, Fingerprint), stamps: 
         second_factor: user.has_second_factor(),
         locked: user.is_locked_out(),
         stamps,
+        life,
     }
 }
 
@@ -124,7 +136,9 @@ impl CachedFingerprints {
         *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
         *buffer = postcard::to_extend(&key.properties, std::mem::take(buffer)).unwrap_or_default();
         let rights = hsm.records.of(handle).into_iter().flat_map(Record::known_rights);
-        let names = rights.map(|right| right.user().map_or(0, str::len).saturating_add(NAME_OVERHEAD)).sum();
+        // A share has its user's name once more, with the stamp of the user's creation.
+        let size = |name: &str| name.len().saturating_mul(2).saturating_add(SHARE_OVERHEAD);
+        let names = rights.filter_map(Right::user).map(size).sum();
         Self { handle, value, attributes: short_hash(buffer), size: buffer.len().saturating_add(names) }
     }
 }
@@ -137,9 +151,13 @@ impl Hsm {
         let cached =
             if cached.handle == handle { cached } else { CachedFingerprints::of(self, handle, key, buffer) };
         let owner = self.users.get(&key.owner).map_or(0, |user| user.name.as_str().len());
-        let size = [cached.size, key.material.wrapped.0.len(), owner, OVERHEAD].into_iter().sum::<usize>();
+        let (identity, record) = self.records.entry(handle).unzip();
+        let dots = record.map_or(0, size_of_dots);
+        let size =
+            [cached.size, key.material.wrapped.0.len(), owner, dots, OVERHEAD].into_iter().sum::<usize>();
         KeyFingerprint {
             handle,
+            identity: identity.unwrap_or_default(),
             owner: key.owner,
             shared_with: key.shared_with.iter().copied().collect(),
             value: cached.value,
@@ -151,12 +169,18 @@ impl Hsm {
     }
 }
 
-/// The size of the rest of a masked object, in bytes: header, nonce, tag, handle and lengths. Names,
-/// attributes, encrypted value and fingerprint are counted separately.
-const OVERHEAD: usize = 64;
+/// Returns the number of bytes that the dots which a copy carries take in its masked object.
+fn size_of_dots(record: &Record) -> usize {
+    let of_rights = record.withdrawals().filter_map(|entry| serialized_size(entry).ok());
+    of_rights.chain(serialized_size(&record.copies().open_by_copy())).sum()
+}
 
-/// The bytes that accompany each right in a masked object: one for its kind, and one for the length of the name.
-const NAME_OVERHEAD: usize = 2;
+/// The size of the rest of a masked object, in bytes: header, nonce, tag, handle and lengths. Names,
+/// attributes, dots, encrypted value and fingerprint are counted separately.
+const OVERHEAD: usize = 80;
+
+/// The bytes that accompany each share in a masked object: the user's type, two lengths of the name, and a stamp.
+const SHARE_OVERHEAD: usize = 12;
 
 /// Replaces the contents of `buffer` with the concatenation of `parts`.
 fn fill(buffer: &mut Vec<u8>, parts: &[&[u8]]) {

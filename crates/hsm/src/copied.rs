@@ -1,16 +1,20 @@
 //! The contents of masked objects. A *masked object* is a key or a user in encrypted form, for copying to other HSMs.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Material, PasswordHash, QuorumKey};
+use super::{Material, PasswordHash, QuorumKey, Record};
 use protocol::attribute::Attributes;
 use protocol::compare::Stamps;
+use protocol::direction::Life;
+use protocol::dots::{Dot, Dots};
 use protocol::key::KeyHandle;
 use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
 use protocol::right::Right;
+use protocol::search::KeyRef;
 use protocol::user::UserType;
 
 /// The plaintext of a masked object. Users are given by name, because their IDs differ between HSMs.
@@ -21,6 +25,8 @@ pub enum CopiedObject {
     Key(CopiedKey),
     /// A user with credentials.
     User(CopiedUser),
+    /// The tombstones of keys, as a proof that an HSM has deleted them.
+    Deletions(Vec<(KeyRef, Record)>),
 }
 
 /// A copy of a key for another HSM.
@@ -40,12 +46,39 @@ pub struct CopiedKey {
     /// encodes those after the struct.
     #[serde(skip)]
     pub properties: KeyProperties,
-    /// The rights that were withdrawn from the key, as opposed to never having been granted. Inserting the copy
-    /// withdraws them too.
     #[serde(skip)]
-    pub withdrawn: Vec<Right>,
+    pub past: CopiedPast,
     #[serde(skip)]
     pub has_encrypted: bool,
+    /// Whether a release before 2.0.0 has made the copy.
+    #[serde(skip)]
+    pub predates_records: bool,
+}
+
+/// What a copy carries of its key's record. Copies from before release 2.1.0 carry nothing.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct CopiedPast {
+    /// The dots of each right that was ever withdrawn, open and closed.
+    pub withdrawals: BTreeMap<Right, Dots>,
+    /// The key's open restorations.
+    pub restorations: Dots,
+    /// For each user with a share, by name in lower case, the stamp of that user's creation, if it is known.
+    pub sharees: BTreeMap<String, u64>,
+}
+
+impl CopiedPast {
+    /// Joins the copy's dots of a right into those that an HSM has.
+    pub(crate) fn joined(&self, right: &Right, dots: Dots) -> Dots {
+        self.withdrawals.get(right).into_iter().fold(dots, Dots::joined)
+    }
+
+    /// Returns whether the withdrawal of a share is older than the user with whom the copy is shared.
+    pub(crate) fn is_about_namesake(&self, right: &Right, withdrawal: Dot) -> bool {
+        right
+            .user()
+            .and_then(|name| self.sharees.get(name))
+            .is_some_and(|created| withdrawal.stamp <= *created)
+    }
 }
 
 /// A copy of a user for another HSM.
@@ -56,12 +89,14 @@ pub struct CopiedUser {
     pub name: String,
     pub password: PasswordHash,
     pub quorum_key: Option<QuorumKey>,
-    /// The stamps of the credentials, which a [`CopiedObject`] encodes after the struct.
+    /// The stamps of the credentials. A [`CopiedObject`] encodes them and the life after the struct.
     #[serde(skip)]
     pub stamps: Stamps,
+    #[serde(skip)]
+    pub life: Life,
 }
 
-/// The serialized form. Only earlier releases wrote the variants before the last two.
+/// The serialized form. Only earlier releases wrote the variants before the last three.
 #[derive(Serialize, Deserialize)]
 enum Encoded {
     BareKey(CopiedKey),
@@ -69,20 +104,24 @@ enum Encoded {
     KeyWithTemplates(CopiedKey, Arc<KeyTemplates>),
     UnmodifiableKey(CopiedKey, Option<Arc<KeyTemplates>>),
     KeyWithProperties(CopiedKey, KeyProperties),
-    Key { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
-    User(CopiedUser, Stamps),
+    KeyWithWithdrawn { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
+    StampedUser(CopiedUser, Stamps),
+    Key { key: CopiedKey, properties: KeyProperties, past: CopiedPast, has_encrypted: bool },
+    User(CopiedUser, Stamps, Life),
+    Deletions(Vec<(KeyRef, Record)>),
 }
 
 impl From<CopiedObject> for Encoded {
     fn from(object: CopiedObject) -> Self {
         match object {
-            CopiedObject::Key(key) => Self::Key {
+            CopiedObject::Key(mut key) => Self::Key {
                 properties: key.properties.clone(),
-                withdrawn: key.withdrawn.clone(),
+                past: std::mem::take(&mut key.past),
                 has_encrypted: key.has_encrypted,
                 key,
             },
-            CopiedObject::User(user @ CopiedUser { stamps, .. }) => Self::User(user, stamps),
+            CopiedObject::User(user @ CopiedUser { stamps, life, .. }) => Self::User(user, stamps, life),
+            CopiedObject::Deletions(tombstones) => Self::Deletions(tombstones),
         }
     }
 }
@@ -95,10 +134,15 @@ impl From<Encoded> for CopiedObject {
             ..KeyProperties::implied_by(&key.attributes)
         };
         let (properties, key) = match encoded {
-            Encoded::Key { key, properties, withdrawn, has_encrypted } => {
-                return Self::Key(CopiedKey { properties, withdrawn, has_encrypted, ..key });
+            Encoded::Key { key, properties, past, has_encrypted } => {
+                return Self::Key(CopiedKey { properties, past, has_encrypted, ..key });
             }
-            Encoded::User(user, stamps) => return Self::User(CopiedUser { stamps, ..user }),
+            Encoded::KeyWithWithdrawn { key, properties, has_encrypted, .. } => {
+                return Self::Key(CopiedKey { properties, has_encrypted, ..key });
+            }
+            Encoded::Deletions(tombstones) => return Self::Deletions(tombstones),
+            Encoded::User(user, stamps, life) => return Self::User(CopiedUser { stamps, life, ..user }),
+            Encoded::StampedUser(user, stamps) => return Self::User(CopiedUser { stamps, ..user }),
             Encoded::UnstampedUser(user) => return Self::User(user),
             Encoded::KeyWithProperties(key, properties) => (properties, key),
             Encoded::BareKey(key) => (implied(&key, None, false), key),
@@ -106,6 +150,6 @@ impl From<Encoded> for CopiedObject {
             Encoded::UnmodifiableKey(key, templates) => (implied(&key, templates, true), key),
         };
         // The releases that wrote these variants did not record encryptions, so any of their keys may have encrypted.
-        Self::Key(CopiedKey { properties, has_encrypted: true, ..key })
+        Self::Key(CopiedKey { properties, has_encrypted: true, predates_records: true, ..key })
     }
 }

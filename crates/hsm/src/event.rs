@@ -17,6 +17,7 @@ use super::mutual_tls::MutualTlsChange;
 use super::{Challenge, History, Identity, Key, PasswordHash, PublicKey, QuorumKey, Record, SessionId, User};
 use protocol::attribute::{Attribute, Value};
 use protocol::compare::Stamps;
+use protocol::direction::{Account, Life};
 use protocol::dots::Dots;
 use protocol::key::{KeyHandle, Sharing};
 use protocol::key_properties::KeyProperties;
@@ -174,6 +175,10 @@ pub enum Event {
     AccountsChanged(u64),
     /// An audit record about a share or an unshare was written.
     ShareRecorded(crate::audit::ShareRecord),
+    /// A user who was created, copied or restored got this identity and stamp.
+    LifeSet { id: UserId, life: Life },
+    /// This HSM remembers that it has deleted the user with this identity, and when.
+    DeletionNoted { account: Account, deletion: Life },
 }
 
 impl Event {
@@ -230,6 +235,8 @@ impl Event {
             | Self::KeyHasEncrypted(_)
             | Self::CredentialsStamped { .. }
             | Self::AccountsChanged(_)
+            | Self::LifeSet { .. }
+            | Self::DeletionNoted { .. }
             | Self::KeyTimestamped { .. }
             | Self::KeyReplicated { .. }
             | Self::DeletionsForgotten(_)

@@ -24,6 +24,7 @@ use protocol::key::{
     Lifetime, ListKeys, PublicKeyInfo, ReadPublicKey, SetKeyQuorum, ShareKey, Sharing, Template,
 };
 use protocol::key_properties::KeyProperties;
+use protocol::right::Right;
 use protocol::user::UserId;
 
 /// The lowest index that a key's handle can have within a node's range of handles. AWS reserves the lower indices.
@@ -249,11 +250,15 @@ impl Decide for ShareKey {
             Sharing::Unshare => return Err(Refusal::InvalidInput.into()),
             Sharing::UnshareIfShared => false,
         };
-        if is_public || !key.attributes.token || self.users.is_empty() || exceeds_limit {
+        let names_nobody =
+            self.users.is_empty() && (self.absent.is_empty() || self.sharing != Sharing::UnshareIfShared);
+        if is_public || !key.attributes.token || names_nobody || exceeds_limit {
             return Err(Refusal::InvalidInput.into());
         }
         context.hsm.check_shareable_with(&self.users, key.owner)?;
-        if self.sharing != Sharing::Share && context.hsm.needs_any_of(self.handle, key, &self.users) {
+        if self.sharing != Sharing::Share
+            && context.hsm.needs_shares(self.handle, key, context.hsm.ended_by(self, key))
+        {
             return Err(Refusal::KeyQuorumNeedsUser.into());
         }
         let handle = self.handle;
@@ -334,18 +339,31 @@ impl Hsm {
         shown > key.shared_with.len() && shown.saturating_add(self.missing_users(share.handle, key)) > limit
     }
 
-    /// Returns the token keys whose quorum [needs](Self::needs_any_of) this user.
+    /// Returns the token keys whose quorum [needs](Self::needs_shares) this user.
     pub(super) fn keys_needing(&self, user: UserId) -> impl Iterator<Item = (KeyHandle, &Key)> {
-        self.token_keys().filter(move |(handle, key)| self.needs_any_of(*handle, key, &[user]))
+        self.token_keys().filter(move |(handle, key)| {
+            key.shared_with.contains(&user) && self.needs_shares(*handle, key, 1)
+        })
     }
 
-    /// Returns whether a key has enough users for one of its two M values, but would have too few without these users.
+    /// Returns the number of a key's shares that an unshare ends.
+    fn ended_by(&self, unshare: &ShareKey, key: &Key) -> usize {
+        let is_held =
+            |right: &&Right| self.records.of(unshare.handle).is_some_and(|record| record.holds(right));
+        let by_id = unshare
+            .users
+            .iter()
+            .filter(|id| key.shared_with.contains(id))
+            .filter_map(|id| self.share_of(*id));
+        by_id.chain(self.shares_of_absent(unshare).filter(is_held).cloned()).collect::<BTreeSet<_>>().len()
+    }
+
+    /// Returns whether a key has enough users for one of its two M values, but would have too few if this many left.
     /// A key that is below an M value already loses nothing more by that value. Users whom this HSM lacks count, so
     /// that all HSMs refuse alike.
-    fn needs_any_of(&self, handle: KeyHandle, key: &Key, users: &[UserId]) -> bool {
+    fn needs_shares(&self, handle: KeyHandle, key: &Key, leaving: usize) -> bool {
         let falls_below = |m: u8| {
             let count = self.user_count(handle, key);
-            let leaving = key.shared_with.iter().filter(|user| users.contains(user)).count();
             count >= m.into() && count.saturating_sub(leaving) < m.into()
         };
         [key.m_value].into_iter().chain(key.properties.use_quorum).filter(|m| *m > 1).any(falls_below)

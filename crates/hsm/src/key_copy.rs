@@ -1,89 +1,47 @@
-//! What becomes of a key that a client inserts from a masked object.
+//! What becomes of a key that a client inserts from a masked object under the same handle.
 //!
-//! An insertion is one of three things:
+//! Such an insertion is one of three things:
 //!
 //! * The *commit* of a new key, which every HSM gets from the HSM that created it.
-//! * A *copy* under the same handle, as by `syncKey`. The user wants exactly this key, so the copy sets all of the
-//!   key's rights, and restores the key if it was deleted.
-//! * A separate key under a new handle, as by `insertMaskedObject`. The object may have lain in a file for years, so
-//!   the new key gets no right that its original has lost since.
+//! * An exact *copy*, as by `syncKey`. The user wants exactly this key, so the copy sets all of the key's rights, and
+//!   restores the key if it was deleted.
+//! * A [planned](Planned) copy, as by `syncHSM`. It gives back only what its plan allows.
+//!
+//! The module `copy_record` turns the insertion into a change of the key's record.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Context, CopiedKey, Event, FingerprintCache, Hsm, Key, Record};
+use super::{Context, CopiedKey, CopiedPast, Event, FingerprintCache, Hsm, Key, Record};
 use protocol::Refusal;
-use protocol::attribute::Attribute;
-use protocol::dots::Dot;
+use protocol::attribute::Attributes;
+use protocol::direction::Planned;
 use protocol::key::{KeyHandle, MAX_KEYS};
-use protocol::masked::{Difference, HandleChoice, InsertOutcome, OnConflict};
+use protocol::masked::{Difference, InsertOutcome, OnConflict};
 use protocol::right::Right;
 use protocol::user::{UserId, UserType};
 
 /// The outcome of an insertion, and its events.
-type Insertion = Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal>;
+pub(super) type Insertion = Result<(InsertOutcome<KeyHandle>, Vec<Event>), Refusal>;
 
 impl Context<'_> {
     /// Decides one insertion. If the request has several, `batch` has the copies that may replace a key.
-    pub(super) fn decide_insertion(
-        &self,
-        copied: &CopiedKey,
-        place: HandleChoice,
-        existing: OnConflict,
-        batch: &[&CopiedKey],
-    ) -> Insertion {
-        match place {
-            HandleChoice::SameHandle => self.insert_under_same_handle(copied, existing, batch),
-            HandleChoice::NewHandle => self.insert_under_new_handle(copied),
-        }
-    }
-
-    /// Returns the rights that a copy has, but does not get under a new handle.
-    pub(super) fn left_out(&self, copied: &CopiedKey) -> Result<Vec<Right>, Refusal> {
-        let key = self.restricted(copied, None)?;
-        let records = &self.hsm.records;
-        let original = records.get(copied.reference()).unwrap_or_default();
-        let is_withdrawn = |right: &Right| original.denies(right) || records.dots(&original, right).is_open();
-        let is_missing =
-            |right: &Right| right.user().is_some_and(|name| self.hsm.crypto_user(name).is_none());
-        Ok(copied
-            .rights_with(&key)
-            .into_iter()
-            .filter(|right| is_withdrawn(right) || is_missing(right))
-            .collect())
-    }
-
-    fn insert_under_new_handle(&self, copied: &CopiedKey) -> Insertion {
-        let mut key = self.restricted(copied, None)?;
-        self.check_not_older(&key)?;
-        key.has_encrypted |= self.hsm.records.get(copied.reference()).is_some_and(|it| it.has_encrypted());
-        let left_out = self.left_out(copied)?;
-        let kept: BTreeSet<_> =
-            self.hsm.rights_of(&key).into_iter().filter(|right| !left_out.contains(right)).collect();
-        key.attributes.set_rights(|right| kept.contains(right));
-        key.shared_with = kept.iter().filter_map(|right| self.hsm.crypto_user(right.user()?)).collect();
-        if key.shared_with.len() < key.needed_shares() {
-            return Err(Refusal::KeyQuorumNeedsUser);
-        }
-        self.hsm.keys.check_addable(&key, |_| false)?;
-        if self.hsm.keys.len() >= MAX_KEYS {
-            return Err(Refusal::TooManyKeys);
-        }
-        let handle = self.new_handles(1)?.pop().ok_or(Refusal::TooManyKeys)?;
-        Ok((InsertOutcome::Created(handle), vec![Event::KeyCreated { handle, key, session: None }]))
-    }
-
-    fn insert_under_same_handle(
+    pub(super) fn insert_under_same_handle(
         &self,
         copied: &CopiedKey,
         existing: OnConflict,
+        planned: Option<&Planned>,
         batch: &[&CopiedKey],
     ) -> Insertion {
         let handle = copied.handle;
         let present = self.hsm.keys.get(handle).ok();
-        let key = self.restricted(copied, present)?;
-        let rights = copied.rights_with(&key);
-        self.check_users(copied, &key, &rights)?;
+        let mut key = self.restricted(copied, present)?;
+        let change = self.copy_change(copied, &key, planned);
+        let rights = &change.rights;
+        if planned.is_some() {
+            self.hsm.show_rights(&mut key, rights);
+        }
+        self.check_users(copied, &key, rights)?;
         // The commit of a new key may arrive after the key has already been deleted, or changed on other HSMs.
         let is_commit = existing == OnConflict::Commit;
         if is_commit && self.hsm.keys.token(handle).is_err() && self.hsm.is_superseded(copied.reference()) {
@@ -91,22 +49,15 @@ impl Context<'_> {
         }
 
         let outcome = match present {
-            Some(present) => self.compare(handle, present, (&key, &rights), existing)?,
+            Some(present) => self.compare(handle, present, (&key, rights), existing)?,
             None if self.hsm.keys.len() >= MAX_KEYS => return Err(Refusal::TooManyKeys),
             None => InsertOutcome::Created(handle),
         };
         let mut events = match outcome {
             InsertOutcome::Differs(..) => return Ok((outcome, Vec::new())),
-            // A commit gives the same record on every HSM, with the dot of a creation.
-            InsertOutcome::Created(_) if is_commit => self.copy_events(copied, &key, &rights, Dot::default()),
+            InsertOutcome::Created(_) if is_commit => change.commit_events(&key),
             _ if is_commit => Vec::new(),
-            // Even an equal copy gets a dot, because this HSM may have missed the key's deletion on the others. The
-            // dot is this HSM's own, since a copy goes to each HSM separately.
-            _ => {
-                let stamp =
-                    self.hsm.records.get(copied.reference()).map_or(0, |record| record.latest_stamp());
-                self.copy_events(copied, &key, &rights, self.env.stamper.fresh(self.env.now, stamp))
-            }
+            _ => change.copy_events(&key)?,
         };
         if !matches!(outcome, InsertOutcome::Equal(_)) {
             // Trust also stops the related keys from decrypting, but the batch may have their copies too.
@@ -135,7 +86,7 @@ impl Context<'_> {
     ///
     /// A CU's copy may be older than a CO's decision, or than a change that cannot be reversed, such as making the key
     /// unextractable. So it keeps the restrictions on the key and on its value; see the module `trust`.
-    fn restricted(&self, copied: &CopiedKey, present: Option<&Arc<Key>>) -> Result<Key, Refusal> {
+    pub(super) fn restricted(&self, copied: &CopiedKey, present: Option<&Arc<Key>>) -> Result<Key, Refusal> {
         let mut key = self.hsm.resolve(copied)?;
         self.check_may_manage(key.owner)?;
         if self.is_co_or_au() {
@@ -187,7 +138,7 @@ impl Context<'_> {
     }
 
     /// Rejects a copy from before a change that a quorum has approved, because it would undo that change.
-    fn check_not_older(&self, key: &Key) -> Result<(), Refusal> {
+    pub(super) fn check_not_older(&self, key: &Key) -> Result<(), Refusal> {
         let is_older =
             key.m_value > 1 && key.approved_changes() < self.hsm.keys.approved(&key.material.fingerprint);
         if is_older { Err(Refusal::CopyIsOlder) } else { Ok(()) }
@@ -224,34 +175,13 @@ impl Context<'_> {
             OnConflict::Refuse => return Err(Refusal::CopyDiffers),
         })
     }
-
-    /// Returns the events that record an insertion.
-    fn copy_events(&self, copied: &CopiedKey, key: &Key, rights: &BTreeSet<Right>, fresh: Dot) -> Vec<Event> {
-        let records = &self.hsm.records;
-        let reference = copied.reference();
-        let join = |key, record| Event::RecordJoined { key, record: Box::new(record) };
-        // A key with another owner is another key, which the copy replaces.
-        let replaced = records.key_under(copied.handle).filter(|present| *present != reference);
-        let deletion = replaced.zip(records.of(copied.handle));
-        let deletion =
-            deletion.map(|(replaced, record)| join(replaced, Record::of_deletion(record.copies())));
-
-        // If this HSM has guarded the copy, the others must follow, although they may have granted the right.
-        let guard = (!copied.attributes.wrap_with_trusted).then_some(Right::Unguarded);
-        // Only a CO decides on trust, so a CU's copy does not withdraw it either.
-        let trust = Right::Permission(Attribute::Trusted);
-        let withdrawn = copied.withdrawn.iter().filter(|right| **right != trust || self.is_co_or_au());
-        let withdrawn: Vec<_> = withdrawn.cloned().chain(guard).collect();
-        let insertion = records.insertion((reference, key), rights, &withdrawn, fresh);
-        deletion.into_iter().chain([join(reference, insertion)]).collect()
-    }
 }
 
 impl CopiedKey {
-    /// Returns the copy's shares, including those of users whom this HSM lacks, and the other rights of `key`.
-    fn rights_with(&self, key: &Key) -> BTreeSet<Right> {
+    /// Returns the copy's shares, including those of users whom this HSM lacks, and the rights of `attributes`.
+    pub(super) fn rights_with(&self, attributes: &Attributes) -> BTreeSet<Right> {
         let shares = self.shared_with.iter().map(|(_, name)| Right::Share(name.to_ascii_lowercase()));
-        key.attributes.rights().chain(shares).collect()
+        attributes.rights().chain(shares).collect()
     }
 }
 
@@ -278,9 +208,20 @@ impl Hsm {
             m_value: key.m_value,
             approved: key.approved,
             properties: key.properties.clone(),
-            withdrawn: record.into_iter().flat_map(Record::withdrawn).cloned().collect(),
+            past: self.carried_past(key, record),
             has_encrypted: key.has_encrypted,
+            predates_records: false,
         })
+    }
+
+    fn carried_past(&self, key: &Key, record: Option<&Record>) -> CopiedPast {
+        let creation =
+            |id: &UserId| Some((self.users.get(id)?.name.folded(), self.lives.of(*id).identity.stamp));
+        CopiedPast {
+            withdrawals: record.into_iter().flat_map(Record::withdrawals).cloned().collect(),
+            restorations: record.map(|record| record.copies().open_by_copy()).unwrap_or_default(),
+            sharees: key.shared_with.iter().filter_map(creation).filter(|(_, stamp)| *stamp > 0).collect(),
+        }
     }
 
     /// Converts a copy to a key of this HSM, which shows only the shares of the users whom this HSM has.

@@ -23,6 +23,7 @@ mod compare;
 mod computation;
 mod context;
 mod copied;
+mod copy_record;
 mod creation;
 mod derivation;
 mod device;
@@ -40,16 +41,20 @@ mod key_mark;
 mod key_properties;
 mod key_templates;
 mod keys;
+mod lives;
 mod lost;
 mod masked;
+mod mirror;
 mod mutual_tls;
 mod original_logins;
+mod past;
 mod permission;
 mod persistence;
 mod policy;
 mod public_key;
 mod quorum;
 mod random;
+mod reinsertion;
 mod related_keys;
 mod replication;
 mod search;
@@ -79,12 +84,13 @@ use protocol::quorum::Service;
 use protocol::user::UserId;
 use protocol::{ClusterType, Refusal, Reply, Request};
 
+pub use accounts::{Accounts, Standing, UserDrift};
 pub use audit_counts::{AuditCounts, CommandGroup};
 pub use certificate::{Certificates, OwnerCertificates};
 pub use chosen::{Choice, ChoiceError, ChosenNumbers};
 pub use compare::FingerprintCache;
 pub use computation::{Computation, ComputationOutput};
-pub use copied::{CopiedKey, CopiedObject, CopiedUser};
+pub use copied::{CopiedKey, CopiedObject, CopiedPast, CopiedUser};
 pub use earlier::{History, HsmWithoutCredentials, Replay};
 pub use event::Event;
 pub use idempotency::{CommittedOperation, Credentials, IdempotencyCache, RequestHash};
@@ -110,6 +116,7 @@ pub use audit::{AuditedCommand, CommandCount, CountedRecord, KeyRecord};
 use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
 use key::MAX_SHARED;
 use keys::Keys;
+use lives::Lives;
 use original_logins::OriginalLogins;
 use quorum::MValues;
 use replication::{Recent, Records};
@@ -149,6 +156,8 @@ pub struct Hsm {
     sessions_closed: OrdMap<UserId, u64>,
     #[serde(skip)]
     credentials_stamps: OrdMap<UserId, Stamps>,
+    #[serde(skip)]
+    lives: Lives,
     /// When a client last changed a user, an M value or mutual TLS, in microseconds since the Unix epoch.
     #[serde(skip)]
     accounts_changed: u64,
@@ -255,9 +264,12 @@ impl Hsm {
             Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,
             Event::Started => self.start(),
             Event::UserCreated { id, user } => self.insert_user(*id, user.clone()),
-            Event::UserDeleted(id) | Event::UserLost(id) => self.remove_user(*id),
+            Event::UserDeleted(id) => self.remove_user(*id),
+            Event::UserLost(id) => self.lose_user(*id),
             Event::SharesEnded { name, dots } => self.end_shares(name, dots),
             Event::CredentialsStamped { id, stamps } => drop(self.credentials_stamps.insert(*id, *stamps)),
+            Event::LifeSet { id, life } => self.lives.set(*id, *life),
+            Event::DeletionNoted { account, deletion } => self.lives.note_deletion(account, *deletion),
             Event::AccountsChanged(time) => self.accounts_changed = *time,
             Event::PasswordChanged { id, user_type, password } => {
                 self.replace_password(*id, *user_type, password);
@@ -360,7 +372,7 @@ impl Hsm {
     #[must_use]
     pub fn clone_as(&self, identity: Identity) -> Self {
         let mut keys = self.keys.clone();
-        keys.move_to(identity.node_id, self.records.deleted_handles());
+        keys.move_to(identity.node_id, self.records.deleted_keys().map(|key| key.handle));
 
         Self {
             keys,
@@ -377,6 +389,7 @@ impl Hsm {
             cluster_type: self.cluster_type,
             sessions_closed: self.sessions_closed.clone(),
             credentials_stamps: self.credentials_stamps.clone(),
+            lives: self.lives.clone(),
             accounts_changed: self.accounts_changed,
             fences: Recent::default(),
             sessions: Sessions::default(),

@@ -4,7 +4,7 @@
 //! masked object is an encrypted copy that only the HSMs of the same cluster and its clones can decrypt.
 //!
 //! The rules do not encrypt or decrypt. A rule asks for that [`Work`], and is then run again with the result in
-//! [`Env::worked`]. The module `key_copy` decides what an inserted key becomes.
+//! [`Env::worked`]. The modules `key_copy` and `reinsertion` decide what an inserted key becomes.
 
 use std::sync::Arc;
 
@@ -13,12 +13,12 @@ use super::user::check_manageable;
 use super::{Accepted, Context, CopiedKey, CopiedObject, CopiedUser, Decide, Env, Event, Key, RuleError};
 use super::{BatchItem, RuleResult, User, UserName, Work, WorkOutput};
 use protocol::Refusal;
+use protocol::direction::Account;
 use protocol::key::KeyHandle;
 use protocol::masked::{
     Difference, ExtractKey, ExtractKeys, ExtractUser, HandleChoice, InsertKey, InsertKeys, InsertOutcome,
-    InsertUser, KeyCopy, ListLeftOut, MAX_BATCH, MaskedObject, OnConflict, Rows,
+    InsertUser, KeyCopy, LeftOut, ListLeftOut, MAX_BATCH, MaskedObject, OnConflict, Rows,
 };
-use protocol::right::Right;
 use protocol::user::{UserId, UserType};
 
 /// A crypto user (CU) may extract only their own keys. A crypto officer (CO) or the appliance user (AU) may extract any
@@ -77,6 +77,7 @@ impl Decide for ExtractUser {
             password: user.password.clone(),
             quorum_key: user.quorum_key.clone(),
             stamps: context.hsm.stamps_of(self.id),
+            life: context.hsm.lives.of(self.id),
         };
         masked(CopiedObject::User(copied), context.env)
     }
@@ -85,14 +86,17 @@ impl Decide for ExtractUser {
 impl Decide for InsertKey {
     fn decide(&self, context: &Context<'_>) -> RuleResult<InsertOutcome<KeyHandle>> {
         let copied = unmasked_key(&self.object, context.env)?;
-        let (inserted, events) = context.decide_insertion(copied, self.place, self.existing, &[])?;
+        let (inserted, events) = match &self.place {
+            HandleChoice::SameHandle => context.insert_under_same_handle(copied, self.existing, None, &[])?,
+            HandleChoice::NewHandle(withdrawn) => context.insert_under_new_handle(copied, withdrawn)?,
+        };
         let handle = *inserted.id();
         Ok(Accepted { key: Some(handle), ..Accepted::new(inserted, events) })
     }
 }
 
 impl Decide for ListLeftOut {
-    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<Right>> {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<LeftOut> {
         Ok(Accepted::read(context.left_out(unmasked_key(&self.object, context.env)?)?))
     }
 }
@@ -120,15 +124,13 @@ impl Decide for InsertKeys {
         let mut events = Vec::new();
         let mut items = Vec::new();
 
-        for (KeyCopy { existing, .. }, copied) in self.copies.iter().zip(unmasked) {
+        for (KeyCopy { existing, planned, .. }, copied) in self.copies.iter().zip(unmasked) {
+            let context = Context { hsm: &hsm, ..*context };
             let row = match copied {
-                Ok(CopiedObject::Key(copied)) => Context { hsm: &hsm, ..*context }.decide_insertion(
-                    copied,
-                    HandleChoice::SameHandle,
-                    *existing,
-                    &batch,
-                ),
-                Ok(CopiedObject::User(_)) => Err(Refusal::MaskedObjectInvalid),
+                Ok(CopiedObject::Key(copied)) => {
+                    context.insert_under_same_handle(copied, *existing, planned.as_ref(), &batch)
+                }
+                Ok(CopiedObject::User(_) | CopiedObject::Deletions(_)) => Err(Refusal::MaskedObjectInvalid),
                 Err(refusal) => Err(*refusal),
             };
 
@@ -147,21 +149,26 @@ impl Decide for InsertKeys {
 
 impl Decide for InsertUser {
     fn decide(&self, context: &Context<'_>) -> RuleResult<InsertOutcome<UserId>> {
-        let copied = match unmasked(&self.object, context.env)? {
-            CopiedObject::User(copied) => copied,
-            CopiedObject::Key(_) => return Err(Refusal::MaskedObjectInvalid.into()),
+        let CopiedObject::User(copied) = unmasked(&self.object, context.env)? else {
+            return Err(Refusal::MaskedObjectInvalid.into());
         };
-        let CopiedUser { user_type, name, password, quorum_key, stamps } = copied.clone();
+        let CopiedUser { user_type, name, password, quorum_key, stamps, life } = copied.clone();
 
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
         let existing_id = found.ok().map(|(id, _)| id);
         context.hsm.check_quorum_key_unique((user_type, existing_id), quorum_key.as_ref())?;
+        let account = Account::new(user_type, &name);
+        let life = context.life_after_copy(&account, life, existing_id, self.planned.as_ref())?;
 
         let Ok((id, present)) = found else {
             let id = context.new_user_id(user_type, &name)?;
             let user = User::new(user_type, UserName::parse(&name)?, password).with_quorum_key(quorum_key);
-            let events = vec![Event::UserCreated { id, user }, Event::CredentialsStamped { id, stamps }];
+            let events = vec![
+                Event::UserCreated { id, user },
+                Event::CredentialsStamped { id, stamps },
+                Event::LifeSet { id, life },
+            ];
             return Ok(Accepted::new(InsertOutcome::Created(id), events));
         };
 
@@ -175,8 +182,11 @@ impl Decide for InsertUser {
                 Difference::NewerCredentials,
             ),
         ]);
+        let new_life = (life != context.hsm.lives.of(id)).then_some(Event::LifeSet { id, life });
         match self.existing {
-            _ if differences.is_empty() => Ok(Accepted::read(InsertOutcome::Equal(id))),
+            _ if differences.is_empty() => {
+                Ok(Accepted::new(InsertOutcome::Equal(id), Vec::from_iter(new_life)))
+            }
             OnConflict::Compare | OnConflict::Commit => {
                 Ok(Accepted::read(InsertOutcome::Differs(id, differences)))
             }
@@ -187,6 +197,7 @@ impl Decide for InsertUser {
                     Event::PasswordChanged { id, user_type, password },
                     Event::QuorumKeySet { id, key: quorum_key },
                     Event::CredentialsStamped { id, stamps },
+                    Event::LifeSet { id, life },
                 ];
                 Ok(Accepted::new(InsertOutcome::Replaced(id), events))
             }
@@ -228,13 +239,13 @@ impl CopiedObject {
     fn handle(&self) -> Option<KeyHandle> {
         match self {
             Self::Key(key) => Some(key.handle),
-            Self::User(_) => None,
+            Self::User(_) | Self::Deletions(_) => None,
         }
     }
 }
 
 /// Replies with the masked object of a copy, or asks for the work that encrypts the copy.
-fn masked(copied: CopiedObject, env: &Env<'_>) -> RuleResult<MaskedObject> {
+pub(super) fn masked(copied: CopiedObject, env: &Env<'_>) -> RuleResult<MaskedObject> {
     match env.worked {
         Some(WorkOutput::Masked(object)) => Ok(Accepted::read(MaskedObject(object.clone()))),
         _ => Err(RuleError::Needs(Work::Mask(Box::new(copied)))),
@@ -244,12 +255,12 @@ fn masked(copied: CopiedObject, env: &Env<'_>) -> RuleResult<MaskedObject> {
 fn unmasked_key<'a>(object: &MaskedObject, env: &'a Env<'_>) -> Result<&'a CopiedKey, RuleError> {
     match unmasked(object, env)? {
         CopiedObject::Key(copied) => Ok(copied),
-        CopiedObject::User(_) => Err(Refusal::MaskedObjectInvalid.into()),
+        CopiedObject::User(_) | CopiedObject::Deletions(_) => Err(Refusal::MaskedObjectInvalid.into()),
     }
 }
 
 /// Returns the copy inside a masked object, or asks for the work that decrypts the object.
-fn unmasked<'a>(object: &MaskedObject, env: &'a Env<'_>) -> Result<&'a CopiedObject, RuleError> {
+pub(super) fn unmasked<'a>(object: &MaskedObject, env: &'a Env<'_>) -> Result<&'a CopiedObject, RuleError> {
     match env.worked {
         Some(WorkOutput::Unmasked(Ok(copied))) => Ok(copied),
         Some(WorkOutput::Unmasked(Err(refusal))) => Err((*refusal).into()),

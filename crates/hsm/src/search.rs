@@ -107,12 +107,14 @@ impl Hsm {
 impl CopiedKey {
     /// Returns the reference of the copied key. The copy has its owner's name, so the owner need not exist on this HSM.
     pub(super) fn reference(&self) -> KeyRef {
+        self.reference_under(self.handle)
+    }
+
+    /// Returns the reference that the copied key has if it is inserted under this handle.
+    pub(super) fn reference_under(&self, handle: KeyHandle) -> KeyRef {
         let (_, owner_name) = &self.owner;
         let owner = Some(owner_name.to_ascii_lowercase());
-        KeyRef {
-            handle: self.handle,
-            identity: identity(self.handle, &self.material, &self.attributes, owner, None),
-        }
+        KeyRef { handle, identity: identity(handle, &self.material, &self.attributes, owner, None) }
     }
 }
 

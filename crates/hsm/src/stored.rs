@@ -8,9 +8,9 @@
 //!
 //! | Crate | Files |
 //! | --- | --- |
-//! | `hsm` | `key_format.rs`, `event.rs`, `copied.rs`, `trust.rs`, `audit/stored.rs`, `replication/migrated.rs` |
+//! | `hsm` | `key_format.rs`, `event.rs`, `copied.rs`, `trust.rs`, `audit/stored.rs` |
 //! | `hsmd` | `store/journal.rs`, `backup/earlier.rs`, `engine/core.rs`, `settings.rs`, `auditing/line.rs` |
-//! | `protocol` | `operation.rs` and `refusal.rs`, whose order is stored; `key_properties.rs` |
+//! | `protocol` | `operation.rs` and `refusal.rs`, whose order is stored; `key_properties.rs`, `migrated.rs` |
 
 use imbl::OrdMap;
 use postcard::take_from_bytes;
@@ -18,6 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::Hsm;
+use super::lives::Lives;
 use super::replication::Records;
 use super::stored_certificate::StoredCertificates;
 use protocol::ClusterType;
@@ -29,10 +30,10 @@ use protocol::stored_certificate::CertificateId;
 use protocol::user::UserId;
 
 /// The current format of the events of one decision. Appending a variant to [`Event`](crate::Event) raises it.
-pub const EVENTS: u8 = 5;
+pub const EVENTS: u8 = 6;
 
 /// The current format of a snapshot, which is an [`Hsm`] and a list of tagged sections.
-pub const SNAPSHOT: u8 = 11;
+pub const SNAPSHOT: u8 = 12;
 
 /// A section of a snapshot. If a section is missing, that part of the HSM keeps its default. So the same code reads the
 /// snapshots from before and after a new section was added.
@@ -49,6 +50,7 @@ enum Section {
     Records(Records),
     CredentialsStamps(OrdMap<UserId, Stamps>),
     AccountsChanged(u64),
+    Lives(Lives),
 }
 
 /// An error from decoding stored events or a snapshot.
@@ -73,6 +75,7 @@ impl Hsm {
             Section::Records(self.records.clone()),
             Section::CredentialsStamps(self.credentials_stamps.clone()),
             Section::AccountsChanged(self.accounts_changed),
+            Section::Lives(self.lives.clone()),
         ];
         (self, sections)
     }
@@ -94,6 +97,7 @@ impl Hsm {
                 Section::Records(records) => hsm.records = records,
                 Section::CredentialsStamps(stamps) => hsm.credentials_stamps = stamps,
                 Section::AccountsChanged(time) => hsm.accounts_changed = time,
+                Section::Lives(lives) => hsm.lives = lives,
             }
         }
         hsm.show_marks_of_encryption();

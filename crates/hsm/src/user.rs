@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
 use protocol::compare::Stamps;
+use protocol::direction::Account;
 use protocol::second_factor::Purpose;
 use protocol::user::MAX_USERS;
 use protocol::user::{
@@ -51,6 +52,10 @@ impl User {
 
     pub(super) fn second_factor(&self) -> Option<&QuorumKey> {
         self.quorum_key.as_ref().filter(|key| key.is_second_factor)
+    }
+
+    pub(super) fn account(&self) -> Account {
+        Account::new(self.user_type, self.name.as_str())
     }
 
     pub(super) fn has_name(&self, user_type: UserType, name: &str) -> bool {
@@ -295,9 +300,17 @@ impl Hsm {
     /// Removes a user from this HSM. Only [`Event::SharesEnded`] also withdraws the user's shares from the records.
     pub(super) fn remove_user(&mut self, id: UserId) {
         self.credentials_stamps.remove(&id);
+        self.lives.remove(id);
         self.users.remove(&id);
         self.sessions_closed.remove(&id);
         self.keys.forget_user(id);
+    }
+
+    pub(super) fn lose_user(&mut self, id: UserId) {
+        if let Some(user) = self.users.get(&id) {
+            self.lives.forget_undone_deletion(&user.account(), id);
+        }
+        self.remove_user(id);
     }
 
     pub(super) fn replace_password(&mut self, id: UserId, user_type: UserType, password: &PasswordHash) {

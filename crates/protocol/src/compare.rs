@@ -5,8 +5,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::direction::Life;
 use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
+use super::search::KeyRef;
 use super::user::{UserId, UserType};
 
 /// A keyed hash of a value. Within one clone family, equal values have equal fingerprints. A fingerprint reveals
@@ -58,6 +60,8 @@ pub struct UserDetails {
     pub locked: bool,
     /// When the password and the key were set. Equal credentials may have different stamps.
     pub stamps: Stamps,
+    /// What tells the user from a namesake. Equal users may have different lives.
+    pub life: Life,
 }
 
 /// For each of a user's two credentials, a number that is greater on the HSM on which it was set later. The number is 0
@@ -105,6 +109,8 @@ pub struct KeyFingerprints {
 pub struct KeyFingerprint {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
+    /// The key's identity; see [`KeyRef`].
+    pub identity: [u8; 16],
     /// The owner's ID on the responding HSM.
     pub owner: UserId,
     /// The IDs, on the responding HSM, of the users that the key is shared with.
@@ -124,6 +130,12 @@ pub struct KeyFingerprint {
 }
 
 impl KeyFingerprint {
+    /// Returns the handle together with the identity.
+    #[must_use]
+    pub fn reference(&self) -> KeyRef {
+        KeyRef { handle: self.handle, identity: self.identity }
+    }
+
     /// Returns the number of changes to the key that its users have approved as a quorum. A copy from before such a
     /// change has a lower number.
     #[must_use]

@@ -159,6 +159,17 @@ pub struct ShareKey {
     pub users: Vec<UserId>,
     /// Whether to share or unshare.
     pub sharing: Sharing,
+    /// For [`Sharing::UnshareIfShared`], the names of further CUs, in lower case, whom the HSM lacks. A share waits
+    /// for such a user, unless it is ended too.
+    pub absent: Vec<String>,
+}
+
+impl ShareKey {
+    /// Returns the request for users whom the HSM has.
+    #[must_use]
+    pub fn new(handle: KeyHandle, users: Vec<UserId>, sharing: Sharing) -> Self {
+        Self { handle, users, sharing, absent: Vec::new() }
+    }
 }
 
 impl RequestMetadata for ShareKey {

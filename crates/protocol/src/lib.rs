@@ -1,9 +1,10 @@
-//! The protocol between clients and HSMs: types only, no I/O.
+//! The protocol between clients and HSMs: types and pure rules, without I/O.
 //!
 //! * [`operation`] is the table of all requests and their replies.
 //! * [`message`] defines the frames that carry them.
 //! * [`refusal`] is the closed list of errors that an HSM returns.
 //! * [`restriction`] lists what AWS's clusters reject, for each combination of HSM type and mode.
+//! * [`direction`] decides which of two HSMs that differ is behind.
 //!
 //! The other modules define the request and reply types by subject, such as [`user`], [`session`],
 //! [`quorum`], [`key`], [`cipher`] and [`wrap`].
@@ -41,6 +42,7 @@ pub mod creation;
 mod curve;
 pub mod derivation;
 pub mod device;
+pub mod direction;
 pub mod dots;
 pub mod fence;
 pub mod flags;
@@ -55,6 +57,8 @@ mod key_type;
 pub mod masked;
 pub mod message;
 mod metadata;
+pub mod migrated;
+pub mod mirror;
 pub mod mutual_tls;
 pub mod operation;
 mod parameter_set;

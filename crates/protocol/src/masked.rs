@@ -7,8 +7,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::Refusal;
+use super::direction::Planned;
 use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
+use super::right::Right;
 use super::user::UserId;
 
 /// An encrypted, authenticated copy, readable by HSMs of one clone family only.
@@ -52,17 +54,16 @@ pub struct InsertKey {
 impl RequestMetadata for InsertKey {}
 
 /// The handle that an inserted key gets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HandleChoice {
     /// The copy gets the handle of the original, and counts as the same key.
     SameHandle,
     /// The copy gets the next free handle, and counts as a separate key. It lacks the rights that [`ListLeftOut`]
-    /// lists.
-    NewHandle,
+    /// lists on this HSM, and also these, which the client has found to be withdrawn on other members.
+    NewHandle(Vec<Right>),
 }
 
-/// Lists the [rights](super::right::Right) that a masked key has, but would not get under a new handle. Those are the
-/// rights that have been withdrawn from its original, and the shares of users who are missing or were deleted.
+/// Lists the rights that a masked key has, but would not get under a new handle.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ListLeftOut {
     /// The result of an [`ExtractKey`].
@@ -70,6 +71,15 @@ pub struct ListLeftOut {
 }
 
 impl RequestMetadata for ListLeftOut {}
+
+/// The reply to [`ListLeftOut`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftOut {
+    /// The rights that were withdrawn from the key or from an earlier insertion of it, and the shares of deleted users.
+    pub withdrawn: Vec<Right>,
+    /// The shares of other users whom the HSM lacks.
+    pub missing: Vec<Right>,
+}
 
 /// The result for each object of a batch, in order.
 pub type Rows<R> = Vec<Result<R, Refusal>>;
@@ -106,6 +116,9 @@ pub struct KeyCopy {
     pub object: MaskedObject,
     /// The policy if the handle is in use.
     pub existing: OnConflict,
+    /// What the copy may give back. Without a plan, the key gets exactly the rights of the copy, and is restored if it
+    /// was deleted.
+    pub planned: Option<Planned>,
 }
 
 /// Inserts a copied user. If the HSM has no user of that type and name, the user gets the next free ID.
@@ -115,6 +128,8 @@ pub struct InsertUser {
     pub object: MaskedObject,
     /// The policy if a user of that type and name exists.
     pub existing: OnConflict,
+    /// Which deletions the copy may undo. Without a plan, it undoes any.
+    pub planned: Option<Planned>,
 }
 
 impl RequestMetadata for InsertUser {}

@@ -19,7 +19,7 @@ use super::{Refusal, Reply, Request};
 
 /// The protocol version, which covers the messages, the operations, the refusals and replication. A release that
 /// changes any of these raises the version. A program speaks only this version.
-pub const VERSION: u16 = 13;
+pub const VERSION: u16 = 14;
 
 /// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.
 pub const MEMBER: u16 = 0x8000;
@@ -123,7 +123,7 @@ impl Resource {
             (Request::DeleteKey(_) | Request::SetAttribute(_), _) | (_, Some(Service::ManageKey)) => {
                 request.key().map(Self::Key)
             }
-            (Request::RegisterQuorumKey(_), _) => Some(Self::Administration),
+            (Request::RegisterQuorumKey(_) | Request::RepeatUserDeletion(_), _) => Some(Self::Administration),
             (_, Some(service)) if !service.is_of_key() => Some(Self::Administration),
             _ => None,
         }
@@ -137,6 +137,12 @@ impl Request {
     pub fn needs_every_member(&self) -> bool {
         Resource::of(self) == Some(Resource::Administration)
             || (self.effect() == Effect::Change && self.subject().is_some())
+    }
+
+    /// Returns whether this request changes many keys at once, and so may be longer than any other.
+    #[must_use]
+    pub fn is_batch(&self) -> bool {
+        matches!(self, Self::InsertKeys(_) | Self::RepeatKeyDeletions(_))
     }
 
     /// Returns whether the dry run of this request gives a [`ChangeContext`]. That is so for a change of a key, and

@@ -31,6 +31,7 @@ use super::derivation::DeriveKey;
 use super::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
+use super::direction::{Past, RecallPast};
 use super::fence::{FenceKey, Fenced};
 use super::import::{ImportKey, ImportedKey};
 use super::key::{
@@ -42,11 +43,12 @@ use super::key_properties::{KeyProperties, ReadKeyProperties};
 use super::key_summary::{FindLabelled, KeySummaries, KeySummary, SummarizeKeys};
 use super::key_templates::{KeyTemplates, ReadKeyTemplates, SetKeyTemplates};
 use super::masked::{
-    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, ListLeftOut,
-    MaskedObject, Rows,
+    ExtractKey, ExtractKeys, ExtractUser, InsertKey, InsertKeys, InsertOutcome, InsertUser, LeftOut,
+    ListLeftOut, MaskedObject, Rows,
 };
 pub use super::metadata::Access;
 use super::metadata::RequestMetadata;
+use super::mirror::{DeletionProof, ProveDeletions, RepeatKeyDeletions, RepeatUserDeletion};
 use super::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, MutualTls, RegisterTrustAnchor, SetMutualTls,
 };
@@ -56,7 +58,6 @@ use super::quorum::{
     Token, TokenRow,
 };
 use super::random::{GenerateRandom, RandomBytes};
-use super::right::Right;
 use super::search::{KeyRef, SearchKeys};
 use super::second_factor::{Digest, GetDigest};
 use super::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
@@ -341,6 +342,10 @@ operations! {
     ForceDeleteUser   -> (),                  Officer,       Change,  0xa1,   UserManagement;
     ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
     WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
-    ListLeftOut       -> Vec<Right>,          User,          None,    -,      -;
+    ListLeftOut       -> LeftOut,             User,          None,    -,      -;
     FindLabelled      -> Vec<KeySummary>,     User,          None,    -,      -;
+    RecallPast        -> Past,                User,          None,    -,      -;
+    ProveDeletions    -> DeletionProof,       User,          None,    -,      -;
+    RepeatKeyDeletions -> Rows<()>,           User,          Change,  0x11,   -;
+    RepeatUserDeletion -> (),                 Officer,       Change,  0xa1,   -;
 }

@@ -250,6 +250,12 @@ refusals! {
     /// encrypted data, or is from a release that did not record that, and one of them can still decrypt.
     KeyHasEncrypted = 0x1005b, "HSM Error: This key may have encrypted data, and can be trusted only once decrypt is turned off",
         logged as "HSM Error: This key has encrypted data, and can be trusted only once decrypt is turned off";
+    /// A planned copy would undo a deletion that the HSM has made since the plan.
+    DeletedSincePlan = 0x1005c, "HSM Error: This user or key was deleted here after the servers were compared";
+    /// Another HSM's deletion does not cover the user or key, for example because it has been restored since.
+    DeletionIsOlder = 0x1005d, "HSM Error: This user or key is newer than its deletion on the source";
+    /// The HSM needs approvals for user management, so one CO may not repeat the deletions of another HSM.
+    DeletionNeedsQuorum = 0x1005e, "HSM Error: With a quorum for user management, one CO cannot repeat a deletion";
 }
 
 impl Refusal {

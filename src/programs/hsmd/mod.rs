@@ -6,6 +6,7 @@ mod child;
 mod cluster;
 mod daemon;
 mod detach;
+mod drift;
 mod error;
 mod exec;
 mod fault;
@@ -254,7 +255,7 @@ fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
             run(&dir, Options { listen, metrics, faults, no_replication, is_detached })
         }
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
-        Command::Status { dir, json } => status::run(&dir, json),
+        Command::Status { dir, json } => status::run(&dir, json, format),
         Command::Service(service) => service::run(service),
         Command::Exec(exec) => exec::exec(exec),
         Command::Fault(fault) => fault::run(&fault),

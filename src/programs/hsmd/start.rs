@@ -11,6 +11,7 @@ use hsmd::storage::directory::present_hsm_directories;
 use rustix::process::geteuid;
 
 use super::detach::{self, Spawned};
+use super::drift::{self, Compared, users_hash};
 use super::error::HsmdError;
 use super::log::{LogFormat, report, warn};
 use super::print;
@@ -41,7 +42,8 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     // The cluster may be a copy of one that has just been deleted. A new HSM would take that cluster's last daemons for
     // its fellow members, and fetch their changes of keys. So wait up to two seconds for the addresses of all members.
     // That is no protection from a cluster that keeps running: afterwards, each HSM whose own address is free starts.
-    wait_for_addresses_of(&cluster_of_member(dir).unwrap_or_else(|| dir.to_owned()));
+    let cluster = cluster_of_member(dir).unwrap_or_else(|| dir.to_owned());
+    wait_for_addresses_of(&cluster);
 
     let directories: Vec<_> = members.iter().map(|member| member.directory.clone()).collect();
     let outcomes = in_parallel(members, |member| {
@@ -84,7 +86,20 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
         warn(&warning, format);
     }
     print(&lines)?;
+    warn_of_drift(&cluster, format);
     if failed.is_empty() { Ok(()) } else { Err(HsmdError::NotStarted(failed)) }
+}
+
+/// Names the running members that have missed a change of users.
+fn warn_of_drift(cluster: &Path, format: LogFormat) {
+    let members = list_members(cluster).unwrap_or_default();
+    let usable = members.iter().enumerate().filter(|(_, member)| member.settings.is_ok());
+    let running = in_parallel(usable, |(server, ListedMember { directory, .. })| {
+        Some(Compared { server, directory, hash: users_hash(directory)? })
+    });
+    for warning in drift::compare(cluster, &Vec::from_iter(running.into_iter().flatten())).warnings {
+        warn(&warning, format);
+    }
 }
 
 /// If `dir` is the directory of a cluster's member, returns the directory of that cluster.

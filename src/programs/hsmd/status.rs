@@ -1,7 +1,6 @@
 //! `hsmd status`: shows which HSMs of a directory are running, and whether those are healthy.
 
 use std::path::Path;
-use std::thread;
 
 use serde::Serialize;
 
@@ -12,13 +11,17 @@ use hsmd::serving::socket::is_served;
 use hsmd::storage::directory::{DirectoryError, member_number};
 use protocol::device::Member;
 
+use super::drift::{self, Compared, users_hash};
 use super::error::HsmdError;
+use super::log::{LogFormat, warn};
 use super::print;
+use super::running::in_parallel;
 use crate::hsms::dev::temporary_sockets;
 
 pub(super) const DETAILS: &str = "\
 The exit code is 0 if all HSMs run and are healthy, and 1 if one is stopped or damaged.
-It is 3 if all run, but one does not respond or refuses changes.";
+It is 3 if all run, but one does not respond or refuses changes.
+An HSM that has missed a change of users is named with the repair, but counts as healthy.";
 
 /// The status of one HSM, which is also its JSON object.
 #[derive(Serialize)]
@@ -32,19 +35,23 @@ struct Row {
     problem: Option<String>,
 }
 
-pub(super) fn run(dir: &Path, json: bool) -> Result<(), HsmdError> {
+pub(super) fn run(dir: &Path, json: bool, format: LogFormat) -> Result<(), HsmdError> {
     let members = list_members(dir)?;
     // An HSM that hangs takes seconds to find out, so all are asked at once.
-    let ailments: Vec<_> = thread::scope(|scope| {
-        let probes = Vec::from_iter(members.iter().map(|hsm| scope.spawn(|| ailment(&hsm.directory))));
-        probes.into_iter().map(|probe| probe.join().ok().flatten()).collect()
+    let probes = in_parallel(&members, |hsm| match ailment(&hsm.directory) {
+        Some(ailment) => (Some(ailment), None),
+        None => (None, users_hash(&hsm.directory).filter(|_| hsm.settings.is_ok())),
     });
+    let healthy = members.iter().zip(&probes).enumerate().filter_map(|(server, (hsm, (_, hash)))| {
+        Some(Compared { server, directory: &hsm.directory, hash: (*hash)? })
+    });
+    let drift = drift::compare(dir, &Vec::from_iter(healthy));
 
     let mut rows = Vec::new();
     let mut errors = Vec::new();
     let mut stopped = Vec::new();
     let mut ailing = Vec::new();
-    for (hsm, ailment) in members.into_iter().zip(ailments) {
+    for (server, (hsm, (ailment, _))) in members.into_iter().zip(probes).enumerate() {
         let damaged = || Some("its settings are damaged".to_owned());
         let (state, problem) = match (&hsm.settings, is_served(&hsm.directory)) {
             (Err(MemberDefect::Missing(_)), _) => ("missing", None),
@@ -57,7 +64,9 @@ pub(super) fn run(dir: &Path, json: bool) -> Result<(), HsmdError> {
             (Err(_), Ok(false)) => ("stopped", damaged()),
             (Ok(_), Ok(true)) => {
                 ailing.extend(ailment.map(|_| hsm.name()));
-                ("running", ailment.map(|ailment| ailment.to_string()))
+                let missed =
+                    drift.behind.contains(&server).then(|| "it has missed a change of users".to_owned());
+                ("running", ailment.map(|ailment| ailment.to_string()).or(missed))
             }
             (Ok(_), Ok(false)) => {
                 stopped.push(hsm.name());
@@ -72,6 +81,7 @@ pub(super) fn run(dir: &Path, json: bool) -> Result<(), HsmdError> {
 
     let json_line = |row| format!("{}\n", serde_json::json!(row));
     print(&if json { rows.iter().map(json_line).collect() } else { table(&rows) })?;
+    drift.warnings.iter().for_each(|warning| warn(warning, format));
     if !stopped.is_empty() {
         errors.push(HsmdError::NotRunning(stopped));
     }

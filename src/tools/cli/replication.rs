@@ -8,13 +8,26 @@ use std::collections::BTreeMap;
 
 use super::session::Session;
 use protocol::compare::{PrintUsers, UserDetails, UserFingerprint};
+use protocol::direction::{Evidence, RecallPast};
 use protocol::masked::OnConflict;
 use protocol::user::UserType;
+
+/// The hint if a repair within one cluster has no HSM to copy from.
+pub(super) const NEWEST_UNKNOWN: &str = "No HSM is known to have the newest version. In cloudhsm_mgmt_util, compareHSM shows the differences and their repair.";
 
 /// Returns what the destination's HSMs do with a version that differs from the copy. A copy within one cluster is a
 /// repair, whose very purpose is to replace such versions.
 pub(super) fn conflict_policy(source: &str, destination: &str, may_replace: bool) -> OnConflict {
     if may_replace || source == destination { OnConflict::Replace } else { OnConflict::Refuse }
+}
+
+/// Returns what the HSMs of the selected cluster remember, as far as they respond.
+pub(super) fn recall(session: &mut Session<'_>, request: RecallPast) -> Evidence {
+    let mut evidence = Evidence::default();
+    for (number, past) in session.wait(async |cluster| cluster.read_uncounted(request).await) {
+        evidence.add(number, 0, past);
+    }
+    evidence
 }
 
 /// The users of each HSM of a cluster, by the HSM's number, with the fingerprints of their credentials. A

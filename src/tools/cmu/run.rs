@@ -50,7 +50,7 @@ impl Session<'_> {
         self.running = Some(RunningCommand {
             name: command.name,
             arguments: Secret::new(arguments.to_owned()),
-            intent: command.intent,
+            intent: command.intent_with(arguments),
             is_advised: false,
             unchecked_access: command.permission.map(|permission| permission.access),
         });

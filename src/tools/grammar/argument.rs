@@ -22,6 +22,8 @@ pub struct Argument {
     pub instead: &'static [Self],
     /// For a key's argument, the key that it takes if its value is the label of a pair.
     pub(crate) of_pair: KeyOfPair,
+    /// Whether a command that is given this argument deletes, whatever its intent is otherwise.
+    pub(crate) deletes: bool,
 }
 
 /// The key that the label of a pair stands for.
@@ -93,7 +95,17 @@ impl Argument {
     #[must_use]
     pub const fn word(name: &'static str, kind: Kind) -> Self {
         let of_pair = KeyOfPair::Private;
-        Self { name, flag: None, kind, need: Need::Required, what: name, help: "", instead: &[], of_pair }
+        Self {
+            name,
+            flag: None,
+            kind,
+            need: Need::Required,
+            what: name,
+            help: "",
+            instead: &[],
+            of_pair,
+            deletes: false,
+        }
     }
 
     /// Declares a required flag with a value. `what` is its name in errors.
@@ -135,6 +147,11 @@ impl Argument {
     /// Sets the key that the label of a pair stands for, which is otherwise the private key.
     pub(crate) const fn taking(self, of_pair: KeyOfPair) -> Self {
         Self { of_pair, ..self }
+    }
+
+    /// Declares that the argument makes its command delete keys or users.
+    pub(crate) const fn deleting(self) -> Self {
+        Self { deletes: true, ..self }
     }
 
     /// Sets the alternatives that may be given instead.

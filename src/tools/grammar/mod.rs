@@ -123,6 +123,14 @@ impl<A: ?Sized> Command<A> {
         self.description.split("\n\n").map(|paragraph| paragraph.replace('\n', " ")).collect()
     }
 
+    /// Returns what the command does with these arguments, which need not be valid.
+    pub(crate) fn intent_with(&self, arguments: &str) -> Intent {
+        let is_given =
+            |argument: &Argument| arguments.split_ascii_whitespace().any(|word| argument.flag == Some(word));
+        let deletes = self.arguments.iter().any(|argument| argument.deletes && is_given(argument));
+        if deletes { Intent::Delete } else { self.intent }
+    }
+
     /// Returns the command's password argument, if it has one.
     pub(crate) fn secret(&self) -> Option<&'static Argument> {
         self.arguments.iter().find(|argument| argument.kind.is_secret())

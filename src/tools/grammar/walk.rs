@@ -66,7 +66,19 @@ impl Walk {
 
     /// Assigns a word to the next argument in the order of the declarations. An argument with a flag is skipped if the
     /// word is not that flag. For example, in `[-k] <key-handle>`, the word `7` skips `-k` and is the handle.
+    ///
+    /// The switches at the end of the declarations may come in any order, once all required arguments are given.
     fn take_in_order(&mut self, word: &str) -> WordRole {
+        let last_switches = self.arguments.iter().rev().take_while(|argument| argument.kind == Kind::Switch);
+        if self.rest.iter().all(|argument| argument.need != Need::Required)
+            && let Some(switch) = last_switches.filter(|it| !self.has(it)).find(|it| it.flag == Some(word))
+        {
+            // Only the switches that are declared after this one are still suggested.
+            let after =
+                self.rest.iter().position(|argument| argument.is(switch)).map_or(0, |index| index + 1);
+            self.rest = self.rest.get(after..).unwrap_or_default();
+            return WordRole::Flag(switch);
+        }
         while let Some((argument, rest)) = self.rest.split_first() {
             self.rest = rest;
             match (find_flag(std::slice::from_ref(argument), word), argument.flag) {

@@ -19,7 +19,9 @@ fn a_source_whose_hsms_differ_is_refused_but_can_be_repaired() {
     needs!("jq");
     let script = r#"cu 'server 1' 'shareKey 6 bob 0'
         for role in cli admin; do ends 1 'not synchronized throughout the cluster' key $role dr --replace; done
-        key cli prod; key cli dr
+        key cli prod; key cli prod
+        for server in 0 1; do ends 0 'Number of keys found:0' console CU bob "server $server" listKeys; done
+        key cli dr --replace
 
         cu 'server 1' 'setAttribute 6 3 other' 'setAttribute 6 260 0'
         ends 1 'not synchronized throughout the cluster' key cli dr --replace
@@ -32,7 +34,21 @@ fn a_source_whose_hsms_differ_is_refused_but_can_be_repaired() {
         hsmd stop prod/hsm1
         ends 1 'Nothing was changed, as not every HSM answers' user dr --replace
         hsmd start prod/hsm1
-        user prod; user dr"#;
+        user prod; user prod; user dr --replace
+        for cluster in prod dr; do AT=$cluster cloudhsm_mgmt_util $cluster -c 'loginHSM CU bob retired12'; done"#;
+    on_lasting_cluster(2, &format!("{CLONED}\n{script}"));
+}
+
+#[test]
+fn no_repair_chooses_between_concurrent_changes_and_no_partly_locked_user_is_copied() {
+    needs!("jq");
+    let script = "cu 'server 0' 'shareKey 6 bob 0' 'server 1' 'setAttribute 6 260 0'
+        ends 1 'not synchronized throughout the cluster' key cli prod
+
+        for attempt in 1 2 3 4 5; do fails cloudhsm_mgmt_util prod -c 'server 1' -c 'loginHSM CU bob mistaken1'; done
+        ends 1 'inconsistent across the cluster' user dr --replace
+        co 'changePswd CU bob changed12'
+        user dr --replace; user dr";
     on_lasting_cluster(2, &format!("{CLONED}\n{script}"));
 }
 

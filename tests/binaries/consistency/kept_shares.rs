@@ -115,7 +115,8 @@ fn the_note_on_a_copy_says_how_to_complete_it() {
         ("syncHSM 2", "syncHSM 3 alice(CU)"),
         ("syncHSM 2 keys", "syncHSM 3 alice(CU)"),
     ] {
-        let family = family();
+        let family = Family::start();
+        family.play_on(0, "CU alice crypto123", "setAttribute 6 3 renamed").with_code(0);
         let log = as_alice(&family, &format!("server 0\n{copy}"));
         let note = format!(
             "The copy reaches server 3 of the same cluster only later, by replication.\n\

@@ -3,12 +3,15 @@
 mod blocked_keys;
 mod compared_state;
 mod copy_warnings;
+mod direction;
 mod drills;
 mod ended_logins;
 mod existing_user;
 mod handle_collision;
 mod kept_shares;
 mod kill;
+mod mirror;
+mod missed_users;
 mod mixed_logins;
 mod new_member;
 mod newer_credentials;

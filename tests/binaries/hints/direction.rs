@@ -7,18 +7,33 @@ use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers};
 use testutils::family::{Family, PASSWORDS, histories, key_tool};
 use testutils::process::{Process, console, run, wait_until};
 
+/// Returns whether a hint gives the source what it has missed in its own cluster.
+fn repairs_source(hint: &str, source: usize) -> bool {
+    ["To repair", "To give", "If"].iter().any(|start| {
+        hint.strip_prefix(&format!("{start} server {source}")).is_some_and(|rest| !rest.contains("creation"))
+    })
+}
+
 /// Follows every hint of `compareHSM` that keeps the source, and returns whether there was any.
 fn follow_advice(family: &Family, source: usize) -> bool {
+    follow_hints(family, source, |line| {
+        let marks = [" missed a deletion", " missed a creation: ", "If you mean to undo"];
+        (line.starts_with("To ") || marks.iter().any(|mark| line.contains(mark)))
+            && !repairs_source(line, source)
+    })
+}
+
+fn follow_hints(family: &Family, source: usize, is_step: impl Fn(&str) -> bool) -> bool {
     let advice = family.play(&format!("compareHSM {source}")).stderr;
-    let is_step = |line: &&str| line.starts_with("To ") || line.contains(" missed a deletion");
-    let hints: Vec<_> = advice.lines().filter(is_step).collect();
+    let hints: Vec<_> = advice.lines().filter(|line| is_step(line)).collect();
     for hint in &hints {
         if hint.contains("key_mgmt_util") {
             family.delete_keys(hint);
             continue;
         }
         let played = family.play(&steps(hint).replace("-hpswd", PASSWORDS[0]));
-        assert_eq!(played.code, Some(0), "{advice}\n{}", played.stdout);
+        // `syncHSM` exits with 4 while a later hint is still to be followed.
+        assert!(matches!(played.code, Some(0 | 4)), "{advice}\n{}", played.stdout);
     }
     !hints.is_empty()
 }
@@ -31,11 +46,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 6, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn following_the_advice_never_changes_the_source(history in histories(), source in 0..4_usize) {
+    fn following_the_advice_changes_the_source_only_by_what_it_has_missed(history in histories(), source in 0..4_usize) {
         let family = Family::start();
         history.iter().for_each(|step| step.apply(&family));
+        let repair = || follow_hints(&family, source, |hint| repairs_source(hint, source));
+        prop_assert!((0..4).any(|_| !repair()), "the repair of the source goes in a circle");
         let before = family.state(source);
-        prop_assert!((0..4).any(|_| !follow_advice(&family, source)), "the advice goes in a circle");
+        prop_assert!((0..6).any(|_| !follow_advice(&family, source)), "the advice goes in a circle");
         prop_assert_eq!(&family.state(source), &before);
         family.play("compareHSM").with_code(0);
         for server in 0..4 {
@@ -45,7 +62,7 @@ proptest! {
 }
 
 #[test]
-fn a_leaver_is_removed_from_the_clone_by_hand_and_never_by_the_plan() {
+fn a_leaver_is_removed_from_the_clone_by_a_hint_and_never_by_the_plan() {
     let family = Family::start();
     key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
     family.administer(0, "deleteUser CU bob").with_code(0);
@@ -54,9 +71,7 @@ fn a_leaver_is_removed_from_the_clone_by_hand_and_never_by_the_plan() {
     for hint in [
         "The servers form 2 clusters: servers 0,1; servers 2,3\n",
         "Labels: Keys 6 \"payments\", 7 \"notes\"\n",
-        "To remove Key 7 \"notes\" from servers 2,3, the owner bob runs key_mgmt_util on that cluster: \
-         loginHSM -u CU -s bob -hpswd, then deleteKey -k 7\n",
-        "To remove User bob(CU) from servers 2,3: server 2, then deleteUser CU bob, then server 3, then deleteUser CU bob, \
+        "To repeat the deletion of User bob(CU) and Key 7 \"notes\" everywhere: server 0, then syncHSM all -delete, \
          then exit\n",
     ] {
         assert!(compared.stderr.contains(hint), "{hint}{}", compared.stderr);
@@ -86,25 +101,42 @@ fn a_leaver_is_removed_from_the_clone_by_hand_and_never_by_the_plan() {
 }
 
 #[test]
+fn what_only_the_clone_has_is_removed_by_hand() {
+    let family = Family::start();
+    family.administer(1, "createUser CU carol crypto123").with_code(0);
+    key_tool(&family.clusters[1].config(), "carol", "genSymKey -t 31 -s 32 -l drill").with_code(0);
+    let advice = family.play("compareHSM 0").with_code(4).stderr;
+    for hint in [
+        "\"drill\" from servers 2,3, the owner carol runs key_mgmt_util on that cluster: loginHSM -u CU -s carol -hpswd, then",
+        "To remove User carol(CU) from servers 2,3: server 2, then deleteUser CU carol, then server 3, then deleteUser CU \
+         carol, then exit\n",
+    ] {
+        assert!(advice.contains(hint), "{hint}{advice}");
+    }
+    assert!(follow_advice(&family, 0));
+    family.play("compareHSM 0").with_code(0);
+}
+
+#[test]
 fn a_surplus_in_the_sources_own_cluster_is_named_with_both_ways_out() {
     let family = Family::start();
-    family.play("createUser CU carol crypto123\nserver 0\ndeleteUser CU carol").with_code(0);
-    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(1);
+    family.play("server 1\ncreateUser CU carol crypto123").with_code(0);
+    key_tool(&family.config_of(1), "bob", "genSymKey -t 31 -s 32 -l later").with_code(0);
     let advice = family.play("compareHSM 0").with_code(4).stderr;
     let hints = "\
-        Unlike server 0, server 1 has User carol(CU) and Key 7 \"notes\".\n\
+        Unlike server 0, server 1 has User carol(CU) and Key 131078 \"later\".\n\
         If server 0 missed a creation, choose another source: compareHSM 1\n\
-        If server 1 missed a deletion, the owner bob removes Key 7 \"notes\" with deleteKey in key_mgmt_util, on that cluster.\n\
+        If server 1 missed a deletion, the owner bob removes Key 131078 \"later\" with deleteKey in key_mgmt_util, on that cluster.\n\
         If server 1 missed a deletion: server 1, then deleteUser CU carol, then exit\n";
     assert!(advice.contains(hints), "{advice}");
-    // The clone keeps both until the source's cluster agrees.
     assert!(!advice.contains("To remove") && !advice.contains("syncHSM"), "{advice}");
 
+    key_tool(&family.config_of(0), "bob", "deleteKey -k 7").with_code(1);
     family.play("server 0\ndeleteUser CU bob").with_code(0);
     let advice = family.play("compareHSM 0").stderr;
     assert!(advice.contains("key_mgmt_util, with a configuration that lists only server 1.\n"), "{advice}");
     let before = family.state(0);
-    assert!(follow_advice(&family, 0) && follow_advice(&family, 0));
+    assert!(follow_advice(&family, 0) && (0..3).any(|_| !follow_advice(&family, 0)));
     family.play("compareHSM").with_code(0);
     assert_eq!(family.state(0), before);
 }
@@ -120,7 +152,7 @@ fn a_repeated_deletion_does_not_replicate_to_the_source() {
     family.play("server 0\ndeleteUser CU bob").with_code(0);
     let before = family.contents(0);
     let advice = family.play("compareHSM 0").stderr;
-    let hint = advice.lines().find(|line| line.contains("missed a deletion")).expect(&advice);
+    let hint = advice.lines().find(|line| line.contains("To repeat the deletion")).expect(&advice);
     family.play(&steps(hint)).with_code(0);
 
     // A key that reaches the source shows that it has replicated.
@@ -170,7 +202,7 @@ fn the_plan_names_each_replacement_before_the_prompt() {
     family.administer(1, "changePswd CU alice crypto456").with_code(0);
     family.administer(1, "createUser CU carol crypto123").with_code(0);
     let mut session = Process::start(console(&[]).args(family.clusters.each_ref().map(Cluster::config)));
-    session.send(&format!("loginHSM CO admin {CO_PASSWORD}\nserver 2\nsyncHSM all\n"));
+    session.send(&format!("loginHSM CO admin {CO_PASSWORD}\nserver 2\nsyncHSM all -restore\n"));
     let aws = session.wait_for("(y/n)?");
     assert!(aws.contains("2 users and 1 key to copy") && !aws.contains("replace"), "{aws}");
     session.wait_for_log(

@@ -214,6 +214,20 @@ fn a_saved_session_supplies_handles_names_and_failures() {
 }
 
 #[test]
+fn a_copy_replaces_only_what_the_script_confirms_and_never_within_a_cluster() {
+    for (answer, replaces) in [("", false), ("y\n", true)] {
+        let old = format!("{ADMIN}\nserver 0\nsyncKey 6 2\n{answer}exit\n");
+        let case = Case::new(&old);
+        let new = case.translate(&[]).with_code(0).stdout;
+        assert_eq!(new.contains("--replace"), replaces, "{new}");
+
+        let case = case.file("new", &new).with(&[("SERVER_0_CLUSTER_ID", "a"), ("SERVER_2_CLUSTER_ID", "a")]);
+        let refused = case.run(testutils::environment::clean_command("bash").arg("new")).with_code(2);
+        assert!(refused.stderr.contains("servers 0 and 2 are in one cluster"), "{}", refused.stderr);
+    }
+}
+
+#[test]
 fn sync_commands_become_replicate() {
     let setup = "#! clone 2\ncreateUser CU alice crypto123\nloginHSM CU alice crypto123\ngenSymKey -t 31 -s 32 -l kek\n";
     let old = format!("{ADMIN}\nserver 0\nsyncUser 3 2\nsyncUser 3 3\nsyncKey 6 2\nexit\nlogoutHSM\nquit\n");

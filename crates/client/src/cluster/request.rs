@@ -120,7 +120,7 @@ impl<O: Operation> PreparedRequest<O> {
 
     fn with_id(id: OperationId, request: &Request) -> Result<Self, PrepareError> {
         let login = LoginEffect::of(request);
-        let limit = if matches!(request, Request::InsertKeys(_)) { MAX_BATCH_CALL } else { MAX_CALL };
+        let limit = if request.is_batch() { MAX_BATCH_CALL } else { MAX_CALL };
         let dry_run = frame::encode(&Call { round: Round::Rehearse, request })?;
         let commit = frame::encode(&Call { round: Round::Perform(id), request })?;
         // Only the commit is checked. The dry run has no id, and so is shorter.

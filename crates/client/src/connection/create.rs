@@ -129,7 +129,11 @@ impl Connection {
         commit: &mut Commit<ServerError>,
         objects: &[MaskedObject],
     ) -> Result<ServerResults<()>, Error> {
-        let copy = |object: &MaskedObject| KeyCopy { object: object.clone(), existing: OnConflict::Commit };
+        let copy = |object: &MaskedObject| KeyCopy {
+            object: object.clone(),
+            existing: OnConflict::Commit,
+            planned: None,
+        };
         let request = PreparedRequest::new(InsertKeys { copies: objects.iter().map(copy).collect() })?;
         let results = self.send_round(&commit.lacking(&self.members()), &request).await;
 

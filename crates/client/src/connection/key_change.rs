@@ -39,7 +39,7 @@ impl Connection {
         let numbers: Vec<_> = holders.keys().copied().collect();
         let ids = self.user_ids(&numbers, user, &mut results).await?;
         // The same user may have another ID on another HSM. Still, all members get one request, which has one context.
-        let share = |id| ShareKey { handle: key.handle, users: vec![id], sharing };
+        let share = |id| ShareKey::new(key.handle, vec![id], sharing);
         let with_ids = |request: PreparedRequest<ShareKey>, ids: &BTreeMap<usize, UserId>| {
             ids.iter().try_fold(request, |request, (number, id)| request.with_variant(*number, share(*id)))
         };

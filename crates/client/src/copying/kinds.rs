@@ -1,7 +1,7 @@
 //! The kinds of objects that can be copied, each with its requests to extract and insert them.
 //!
 //! Users are copied one at a time, because each copy may need its own quorum approvals. Keys are copied in batches or
-//! one at a time. HSMs of the first releases do not support batches.
+//! one at a time.
 
 use crate::cluster::{ServerError, ServerResult};
 use protocol::Operation;
@@ -51,7 +51,8 @@ pub trait Copyable {
 /// Users, one at a time. Each batch must consist of exactly one user.
 pub struct User;
 
-/// Keys, one at a time. Each batch must consist of exactly one key. A copy has the handle of its original.
+/// Keys, one at a time. Each batch must consist of exactly one key. A copy has the handle of its original, and
+/// takes no plan.
 pub struct Key;
 
 /// Keys in batches.
@@ -71,8 +72,8 @@ impl Copyable for User {
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertUser> {
-        let KeyCopy { object, existing } = copies.into_iter().next()?;
-        Some(InsertUser { object, existing })
+        let KeyCopy { object, existing, planned } = copies.into_iter().next()?;
+        Some(InsertUser { object, existing, planned })
     }
 
     fn inserted(
@@ -97,7 +98,7 @@ impl Copyable for Key {
     }
 
     fn insert(copies: Vec<KeyCopy>) -> Option<InsertKey> {
-        let KeyCopy { object, existing } = copies.into_iter().next()?;
+        let KeyCopy { object, existing, .. } = copies.into_iter().next()?;
         Some(InsertKey { object, place: HandleChoice::SameHandle, existing })
     }
 

@@ -16,6 +16,7 @@ use tokio::sync::mpsc;
 
 use crate::cluster::{Cluster, PrepareError, PreparedRequest, ServerError, ServerResult};
 use crate::interrupt::Interrupt;
+use protocol::direction::Planned;
 use protocol::key::KeyHandle;
 use protocol::masked::{InsertOutcome, KeyCopy, MAX_BATCH, MAX_BATCH_BYTES, MaskedObject, OnConflict, Rows};
 
@@ -27,6 +28,8 @@ pub struct Destination<Id> {
     pub number: usize,
     /// The objects to copy, each with the rule for an object that exists there already.
     pub wanted: BTreeMap<Id, OnConflict>,
+    /// The terms of those copies that may give back only what a plan allows.
+    pub planned: BTreeMap<Id, Planned>,
     /// The objects that were created or replaced.
     pub copied: Vec<Id>,
     /// The objects that were already there and identical.
@@ -79,7 +82,17 @@ impl<Id: Copy + Ord> Destination<Id> {
         let equal = Vec::new();
         let failed = Vec::new();
         let in_doubt = Vec::new();
-        Self { number, wanted, copied, equal, failed, in_doubt, lost: None, bytes: 0 }
+        Self {
+            number,
+            wanted,
+            planned: BTreeMap::new(),
+            copied,
+            equal,
+            failed,
+            in_doubt,
+            lost: None,
+            bytes: 0,
+        }
     }
 
     fn accepts_more(&self, after_failure: AfterFailure) -> bool {
@@ -229,7 +242,8 @@ fn insert_requests<K: Copyable>(
                     let size = u64::try_from(object.0.len()).unwrap_or(0);
                     destination.bytes = destination.bytes.saturating_add(size);
                     sent.push(*id);
-                    copies.push(KeyCopy { object: object.clone(), existing });
+                    let planned = destination.planned.get(id).cloned();
+                    copies.push(KeyCopy { object: object.clone(), existing, planned });
                 }
                 Err(refusal) => {
                     destination.failed.push((*id, CopyError::Failed(ServerError::Refused(*refusal))));

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::hash::sha256;
 use super::{BatchItem, Context, Event, SessionId};
 use protocol::key::{KeyHandle, Sharing};
+use protocol::right::Right;
 use protocol::user::UserType;
 use protocol::{Refusal, Request};
 
@@ -251,7 +252,9 @@ impl Context<'_> {
         /// A client can send any number of users, although no key has nearly this many.
         const MAX_USERS: usize = 32;
         let (Request::ShareKey(share), Ok(_)) = (request, self.user()) else { return None };
-        let users = share.users.iter().take(MAX_USERS).map(|id| self.hsm.name_of(*id)).collect();
+        let absent = self.hsm.shares_of_absent(share).filter_map(Right::user).map(str::to_owned);
+        let users =
+            share.users.iter().map(|id| self.hsm.name_of(*id)).chain(absent).take(MAX_USERS).collect();
         Some(Shares { is_granted: share.sharing == Sharing::Share, users })
     }
 

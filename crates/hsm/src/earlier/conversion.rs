@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use super::history::{DELETED, History, Timestamp};
 use super::tracking::Tracking;
-use crate::replication::{Migrated, Record};
-use crate::{Hsm, Key};
+use crate::{Hsm, Key, Record};
 use protocol::dots::{Dot, Dots};
 use protocol::key::KeyHandle;
+use protocol::migrated::Migrated;
 use protocol::right::Right;
 
 impl Tracking {
@@ -19,7 +19,7 @@ impl Tracking {
             // An age that is no time is a small number, as a count of changes is.
             let stamp = if age > u32::MAX.into() { age } else { (*changes).into() };
             // A tombstone has nothing but its dot, or it would strip a restored key of its rights.
-            hsm.records.set(key, Record::of_deletion(&Dots::open(Dot { stamp, actor: 0 })));
+            hsm.records.set(key, Record::of_copies(Dots::open(Dot { stamp, actor: 0 }).closed()));
             if !self.histories.contains_key(&key.handle) {
                 hsm.records.settle(key);
             }

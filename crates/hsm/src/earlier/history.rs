@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::replication::Version;
 use protocol::message::OperationId;
+use protocol::migrated::Version;
 
 /// The state in the version of a deleted key.
 pub(super) const DELETED: [u8; 16] = [0; 16];

@@ -2,7 +2,7 @@
 //!
 //! Those releases had no [records](crate::Record). They ordered the changes of a key by its *history*, which they
 //! derived while they applied events. So their events are replayed with that `tracking`, and the HSM is converted
-//! before the first event of the present format. The conversion uses no clock and no random number, and writes nothing.
+//! before the first event of a later release. The conversion uses no clock and no random number, and writes nothing.
 //! It therefore gives the same result at every start, until a snapshot replaces the earlier data.
 
 mod conversion;
@@ -16,6 +16,10 @@ pub use history::History;
 use crate::stored::{EVENTS, SNAPSHOT, StoredFormatError, decode_exact};
 use crate::{Event, Hsm};
 use tracking::Tracking;
+
+// The formats of release 2.0.0. Later formats have only added sections and variants.
+const FIRST_SNAPSHOT_WITH_RECORDS: u8 = 11;
+const FIRST_EVENTS_WITH_RECORDS: u8 = 5;
 
 /// An HSM that is being rebuilt from a snapshot and the later events, of any format.
 #[derive(Default)]
@@ -34,10 +38,10 @@ impl Replay {
     /// Fails if the value is corrupt, or in a later format.
     pub fn from_snapshot(stored: &[u8]) -> Result<Self, StoredFormatError> {
         let replay = match stored.split_first() {
-            Some((&SNAPSHOT, snapshot)) => {
+            Some((FIRST_SNAPSHOT_WITH_RECORDS..=SNAPSHOT, snapshot)) => {
                 Hsm::from_snapshot(snapshot).map(|hsm| Self { hsm, ..Self::default() })
             }
-            Some((&format @ ..SNAPSHOT, snapshot)) => formats::snapshot(format, snapshot)
+            Some((&format @ ..FIRST_SNAPSHOT_WITH_RECORDS, snapshot)) => formats::snapshot(format, snapshot)
                 .map(|(hsm, tracking)| Self { hsm, tracking: Some(tracking), is_migrated: true }),
             Some(_) => return Err(StoredFormatError::Newer),
             None => None,
@@ -52,7 +56,7 @@ impl Replay {
     /// Fails if the value is corrupt, or in a later format.
     pub fn apply(&mut self, stored: &[u8]) -> Result<Vec<Event>, StoredFormatError> {
         let events = Event::read_stored(stored)?;
-        if stored.first() == Some(&EVENTS) {
+        if stored.first() >= Some(&FIRST_EVENTS_WITH_RECORDS) {
             self.convert();
             self.hsm.apply_all(&events);
         } else {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use super::history::{DELETED, History, Timestamp};
 use crate::hash::sha256_of;
-use crate::replication::{Recent, Version};
+use crate::replication::Recent;
 use crate::{Event, Hsm, Key, User, UserName};
 use protocol::key::KeyHandle;
 use protocol::key_templates::KeyTemplates;
+use protocol::migrated::Version;
 use protocol::user::{UserId, UserType};
 
 /// What an earlier release knew of the past of its keys.

@@ -6,10 +6,12 @@
 
 use super::record::Record;
 use super::stamper::Stamper;
-use crate::{Context, Event, Hsm, User};
+use crate::{Context, Event, Hsm};
 use protocol::amendment::Amendment;
 use protocol::attribute::{Attribute, SetAttribute, SetBy, Value};
 use protocol::compare::Stamps;
+use protocol::device::Member;
+use protocol::direction::Account;
 use protocol::dots::{ChangeContext, Dots};
 use protocol::key::{KeyHandle, ShareKey, Sharing};
 use protocol::right::{PERMISSIONS, Right};
@@ -31,77 +33,103 @@ enum Change {
 }
 
 impl Change {
-    fn to_record(&self, ChangeContext { seen, fresh, .. }: &ChangeContext) -> Record {
-        let of_rights = |rights: &[Right], dots: Dots| {
-            Record::of_rights(rights.iter().map(|right| (right.clone(), dots.clone())))
+    fn to_record(&self, context: &ChangeContext) -> Record {
+        let fresh = context.fresh;
+        let of_rights = |rights: &[Right], change: &dyn Fn(&Dots) -> Dots| {
+            let none = Dots::default();
+            Record::of_rights(
+                rights.iter().map(|it| (it.clone(), change(context.rights.get(it).unwrap_or(&none)))),
+            )
         };
         match self {
-            Self::Grant(rights) => of_rights(rights, seen.closed()),
-            Self::Withdraw(rights) => of_rights(rights, seen.succeeded_by(*fresh)),
+            Self::Grant(rights) => of_rights(rights, &Dots::closed),
+            Self::Withdraw(rights) => of_rights(rights, &|seen| seen.succeeded_by(fresh)),
             Self::Label(label) => Record { label: (fresh.stamp, label.clone()), ..Record::default() },
             Self::Id(id) => Record { id: (fresh.stamp, id.clone()), ..Record::default() },
-            Self::Delete => Record::of_deletion(seen),
+            Self::Delete => Record::of_copies(context.seen.deleted_at(fresh)),
         }
     }
 }
 
 impl Hsm {
-    /// Returns what this HSM contributes to the context of a request. `now` is the time in microseconds since the Unix
-    /// epoch.
+    /// Returns what this HSM contributes to the context of a request. `members` are those of its cluster, and `now` is
+    /// the time in microseconds since the Unix epoch.
     #[must_use]
-    pub fn change_context(&self, request: &Request, stamper: &Stamper, now: u64) -> ChangeContext {
-        let (seen, latest_stamp) = match request.subject() {
-            Some((user_type, name)) => self.seen_of_user(request, user_type, name),
+    pub fn change_context(
+        &self,
+        request: &Request,
+        members: &[Member],
+        stamper: &Stamper,
+        now: u64,
+    ) -> ChangeContext {
+        let (mut context, latest_stamp) = match request.subject() {
+            Some((user_type, name)) => self.seen_of_user(request, &Account::new(user_type, name)),
             None => {
-                let change = requested_event(request).and_then(|event| self.change_of(&event));
+                let change = requested_event(request).and_then(|event| self.change_of(&event, request));
                 change.map(|(handle, change)| self.seen_of_key(handle, &change)).unwrap_or_default()
             }
         };
-        let key = request.key().and_then(|handle| self.key_ref(handle).ok());
-        ChangeContext { key, fresh: stamper.fresh(now, latest_stamp.max(seen.latest_stamp())), seen }
+        context.key = request.key().and_then(|handle| self.key_ref(handle).ok());
+        context.fresh = stamper.fresh(now, latest_stamp.max(context.latest_seen()));
+        if let Request::CreateUser(_) = request {
+            context.accepting.extend(members.iter().find(|it| it.node_id == self.identity.node_id).cloned());
+        }
+        context
     }
 
-    /// Returns the dots that a change of a key has to succeed, and the greatest stamp of that key.
-    fn seen_of_key(&self, handle: KeyHandle, change: &Change) -> (Dots, u64) {
+    /// Returns a context with the dots that a change of a key has to succeed, and a further stamp to exceed.
+    fn seen_of_key(&self, handle: KeyHandle, change: &Change) -> (ChangeContext, u64) {
         let records = &self.records;
-        let mut seen = Dots::default();
+        let mut context = ChangeContext::default();
+        let mut latest_stamp = records.of(handle).map_or(0, Record::latest_stamp);
         match (records.of(handle), change) {
             (Some(record), Change::Grant(rights) | Change::Withdraw(rights)) => {
-                rights.iter().for_each(|right| seen.join(&records.dots(record, right)));
+                context.rights =
+                    rights.iter().map(|right| (right.clone(), records.dots(record, right))).collect();
+                // A withdrawal that is older than a user would pass for one of her namesake.
+                let sharees = rights.iter().filter_map(|right| self.crypto_user(right.user()?));
+                latest_stamp = sharees.map(|id| self.lives.of(id).stamp).fold(latest_stamp, u64::max);
             }
-            (Some(record), Change::Delete) => seen.join(&record.copies),
+            (Some(record), Change::Delete) => context.seen.join(&record.copies),
             // This HSM has deleted the key already. It may know of an insertion that the holders have missed, and
             // that an old copy of a directory still has.
             (None, Change::Delete) => {
                 let tombstones = records.deleted_under(handle).filter_map(|key| records.get(key));
-                tombstones.for_each(|tombstone| seen.join(&tombstone.copies));
+                tombstones.for_each(|tombstone| context.seen.join(&tombstone.copies));
             }
             (Some(_), Change::Label(_) | Change::Id(_)) | (None, _) => {}
         }
-        (seen, records.of(handle).map_or(0, Record::latest_stamp))
+        (context, latest_stamp)
     }
 
-    /// Returns the dots of all shares that a request may end, and the stamp of the credentials that it may replace.
-    fn seen_of_user(&self, request: &Request, user_type: UserType, name: &str) -> (Dots, u64) {
-        let mut seen = Dots::default();
-        if user_type == UserType::Cu
-            && matches!(request, Request::DeleteUser(_) | Request::ForceDeleteUser(_))
+    /// Returns a context with the dots of all shares that a request may end, and the latest stamp of the account.
+    fn seen_of_user(&self, request: &Request, account: &Account) -> (ChangeContext, u64) {
+        use Request::{CreateUser, DeleteUser, ForceDeleteUser, RepeatUserDeletion};
+        let Account { user_type, name } = account;
+        let mut context = ChangeContext::default();
+        if *user_type == UserType::Cu
+            && matches!(request, CreateUser(_) | DeleteUser(_) | ForceDeleteUser(_) | RepeatUserDeletion(_))
         {
-            let name = name.to_ascii_lowercase();
             let share = Right::Share(name.clone());
-            let in_records = self.records.knowing(&name).filter_map(|(_, record)| record.dots(&share));
-            in_records.chain(self.records.deleted_users.get(&name)).for_each(|dots| seen.join(dots));
+            let in_records = self.records.knowing(name).filter_map(|(_, record)| record.dots(&share));
+            in_records.chain(self.records.ended_shares(name)).for_each(|dots| context.seen.join(dots));
         }
-        let stamps = self.find_user(user_type, name).map(|(id, _)| self.stamps_of(id)).unwrap_or_default();
-        (seen, stamps.password.max(stamps.key))
+        let of_user = self.find_user(*user_type, name).map_or(0, |(id, _)| {
+            let Stamps { password, key } = self.stamps_of(id);
+            password.max(key).max(self.lives.of(id).stamp)
+        });
+        (context, of_user.max(self.lives.last_deletion(account).unwrap_or_default()))
     }
 
     /// Returns the change that an event of a rule stands for, if that change needs a context.
-    fn change_of(&self, event: &Event) -> Option<(KeyHandle, Change)> {
+    fn change_of(&self, event: &Event, request: &Request) -> Option<(KeyHandle, Change)> {
         let (handle, attribute, value) = match event {
             Event::KeyDeleted(handle) => return Some((*handle, Change::Delete)),
             Event::KeyShared { handle, users, sharing } => {
-                let shares = users.iter().filter_map(|id| self.share_of(*id)).collect();
+                let mut shares: Vec<_> = users.iter().filter_map(|id| self.share_of(*id)).collect();
+                if let Request::ShareKey(share) = request {
+                    shares.extend(self.shares_of_absent(share).cloned());
+                }
                 let change = if *sharing == Sharing::Share { Change::Grant } else { Change::Withdraw };
                 return Some((*handle, change(shares)));
             }
@@ -121,6 +149,14 @@ impl Hsm {
         };
         Some((handle, change))
     }
+
+    /// Returns the shares that a request ends by name. Only those count that the key's record knows of, or an owner
+    /// could fill the record with any number of names.
+    pub(crate) fn shares_of_absent(&self, share: &ShareKey) -> impl Iterator<Item = &Right> {
+        let record = self.records.of(share.handle).filter(|_| share.sharing == Sharing::UnshareIfShared);
+        let is_named = |right: &&Right| share.absent.iter().any(|name| right.user() == Some(name));
+        record.into_iter().flat_map(Record::known_rights).filter(is_named)
+    }
 }
 
 impl Context<'_> {
@@ -128,7 +164,7 @@ impl Context<'_> {
     pub(crate) fn recorded(&self, request: &Request, events: Vec<Event>) -> Result<Vec<Event>, Refusal> {
         let mut recorded = Vec::with_capacity(events.len());
         for event in events {
-            let change = self.hsm.change_of(&event);
+            let change = self.hsm.change_of(&event, request);
             if let Some((handle, change)) = change
                 && let Some(key) = self.hsm.records.key_under(handle)
             {
@@ -141,17 +177,20 @@ impl Context<'_> {
                 recorded.push(self.join_event(key, &event, &change, &context)?);
                 continue;
             }
-            let addition = match &event {
+            let additions = match &event {
+                Event::UserCreated { id, user } if matches!(request, Request::CreateUser(_)) => {
+                    self.creation_events(request, *id, user)
+                }
                 Event::UserDeleted(id) => {
-                    self.hsm.users.get(id).and_then(|user| self.ended_shares(request, user))
+                    self.deletion_events(request, *id, self.hsm.users.get(id).ok_or(Refusal::NoSuchUser)?)
                 }
                 // The encoding of a key has no field for this.
                 Event::KeyCreated { handle, key, session: None } if key.has_encrypted => {
-                    Some(Event::KeyHasEncrypted(*handle))
+                    vec![Event::KeyHasEncrypted(*handle)]
                 }
-                _ => None,
+                _ => Vec::new(),
             };
-            recorded.extend([event].into_iter().chain(addition));
+            recorded.extend([event].into_iter().chain(additions));
         }
         if recorded.iter().any(Event::changes_accounts) {
             // A copy of a user has no context, and keeps the stamps of its original.
@@ -175,14 +214,14 @@ impl Context<'_> {
         }
 
         let is_joined = || {
-            let change = requested_event(request).and_then(|event| self.hsm.change_of(&event));
+            let change = requested_event(request).and_then(|event| self.hsm.change_of(&event, request));
             change.is_some_and(|(_, change)| {
                 self.hsm.records.joined(reference, &change.to_record(context)) == *record
             })
         };
         let key = self.hsm.keys.token(reference.handle).ok().filter(|_| record.exists());
         let (is_done, reply) = match request {
-            Request::DeleteKey(_) => (is_joined(), Reply::DeleteKey(())),
+            Request::DeleteKey(_) => (!record.exists(), Reply::DeleteKey(())),
             Request::ShareKey(_) => (is_joined(), Reply::ShareKey(())),
             Request::SetAttribute(_) => (is_joined(), Reply::SetAttribute(())),
             Request::AmendKey(amend) if amend.amendment == Amendment::Unmodifiable => {
@@ -239,38 +278,23 @@ impl Context<'_> {
         stamped.map(|(id, stamps)| Event::CredentialsStamped { id, stamps })
     }
 
-    /// Returns the event that ends the shares of a deleted CU, on the other members too.
-    fn ended_shares(&self, request: &Request, user: &User) -> Option<Event> {
-        if user.user_type != UserType::Cu {
-            return None;
-        }
-        let name = user.name.folded();
-        let share = Right::Share(name.clone());
-        let withdrawal = |context: ChangeContext| context.seen.succeeded_by(context.fresh);
-        let mut dots = withdrawal(self.context_of(request));
-        // If this commit is late, a later grant may have closed its dot. A new user of this name would inherit that
-        // share, so this HSM adds a withdrawal of its own.
-        let survives = |(_, record): (KeyRef, &Record)| {
-            record.dots(&share).cloned().is_some_and(|mut joined| {
-                joined.join(&dots);
-                !joined.is_open()
-            })
-        };
-        if self.hsm.records.knowing(&name).any(survives) {
-            dots.join(&withdrawal(self.hsm.change_context(request, self.env.stamper, self.env.now)));
-        }
-        Some(Event::SharesEnded { name, dots })
+    /// Returns the client's context, or else what this HSM sees.
+    pub(crate) fn context_of(&self, request: &Request) -> ChangeContext {
+        self.given_context().cloned().unwrap_or_else(|| self.own_context_of(request))
     }
 
-    /// Returns the client's context, or else what this HSM sees.
-    fn context_of(&self, request: &Request) -> ChangeContext {
-        let own = || self.hsm.change_context(request, self.env.stamper, self.env.now);
-        self.given_context().cloned().unwrap_or_else(own)
+    pub(crate) fn own_context_of(&self, request: &Request) -> ChangeContext {
+        self.hsm.change_context(request, self.env.members, self.env.stamper, self.env.now)
+    }
+
+    /// Returns a stamp that a client has sent, unless no HSM can have drawn it.
+    pub(crate) fn plausible(&self, stamp: u64) -> Result<u64, Refusal> {
+        if stamp <= MAX_LEAD.saturating_add(self.env.now) { Ok(stamp) } else { Err(Refusal::InvalidInput) }
     }
 
     fn own_context(&self, key: KeyRef, change: &Change) -> ChangeContext {
-        let (seen, latest_stamp) = self.hsm.seen_of_key(key.handle, change);
-        ChangeContext { key: Some(key), seen, fresh: self.env.stamper.fresh(self.env.now, latest_stamp) }
+        let (context, latest_stamp) = self.hsm.seen_of_key(key.handle, change);
+        ChangeContext { key: Some(key), fresh: self.env.stamper.fresh(self.env.now, latest_stamp), ..context }
     }
 
     /// Returns the client's context, unless no dry run can have given it.
@@ -278,9 +302,8 @@ impl Context<'_> {
     /// The fresh dot must be the latest. Otherwise a forged withdrawal could close all dots, and so grant a right that
     /// the caller may only withdraw.
     fn given_context(&self) -> Option<&ChangeContext> {
-        self.env.terms.context.as_ref().filter(|ChangeContext { seen, fresh, .. }| {
-            seen.latest_stamp() < fresh.stamp && fresh.stamp <= MAX_LEAD.saturating_add(self.env.now)
-        })
+        let context = self.env.terms.context.as_ref()?;
+        (context.latest_seen() < self.plausible(context.fresh.stamp).ok()?).then_some(context)
     }
 }
 
@@ -288,7 +311,7 @@ impl Context<'_> {
 fn requested_event(request: &Request) -> Option<Event> {
     match request {
         Request::DeleteKey(delete) => Some(Event::KeyDeleted(delete.handle)),
-        Request::ShareKey(ShareKey { handle, users, sharing }) => {
+        Request::ShareKey(ShareKey { handle, users, sharing, .. }) => {
             Some(Event::KeyShared { handle: *handle, users: users.clone(), sharing: *sharing })
         }
         Request::SetAttribute(SetAttribute { handle, attribute, value }) => {

@@ -6,9 +6,10 @@
 //!
 //! Two changes are *concurrent* if neither command has heard of the other. Then a withdrawal beats a grant, and a
 //! restoration beats a deletion, because the deletion can be repeated. [`protocol::dots`] explains how an HSM tells.
-//! Clocks only choose between concurrent labels or IDs.
+//! Clocks only choose between concurrent labels or IDs. Clones do not replicate, and [`protocol::direction`] decides
+//! what a copy between them may change.
 //!
-//! * `record` defines the record and its join, and `migrated` the rights that a key had before release 2.0.0.
+//! * `record` defines the record and its join. [`protocol::migrated`] has the rights from before release 2.0.0.
 //! * `records` holds all records of an HSM, and the deletions of users, which end their shares in all records.
 //! * `commands` turns a client's change into a join, and `stamper` draws the dots for that.
 //! * `exchange` offers records to another member, and joins those of another member.
@@ -28,7 +29,6 @@
 mod commands;
 mod exchange;
 mod fence;
-mod migrated;
 mod outlook;
 mod recent;
 mod record;
@@ -36,7 +36,6 @@ mod records;
 mod stamper;
 
 pub use exchange::{OfferedKey, ReplicationOutcome};
-pub(crate) use migrated::{Migrated, Version};
 pub use outlook::settle;
 pub use recent::MAX_TOMBSTONES;
 pub(crate) use recent::Recent;

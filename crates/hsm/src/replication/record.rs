@@ -6,11 +6,13 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::migrated::Migrated;
 use crate::hash::sha256_of;
 use crate::{Key, key_mark};
+use protocol::direction::KeyPast;
 use protocol::dots::{Dot, Dots};
+use protocol::key_properties::KeyProperties;
 use protocol::key_templates::KeyTemplates;
+use protocol::migrated::Migrated;
 use protocol::right::Right;
 
 /// For the name of each CU who was ever deleted, in lower case, the withdrawal of that user's shares.
@@ -58,9 +60,9 @@ impl Record {
         Self { rights, ..Self::default() }
     }
 
-    /// Returns the change that deletes the insertions with these dots.
-    pub(crate) fn of_deletion(copies: &Dots) -> Self {
-        Self { copies: copies.closed(), ..Self::default() }
+    /// Returns the change that inserts a key with open dots, or deletes it with closed ones.
+    pub(crate) fn of_copies(copies: Dots) -> Self {
+        Self { copies, ..Self::default() }
     }
 
     /// Returns the change that adds the one-way fields of a key.
@@ -139,14 +141,9 @@ impl Record {
             Some(dots) => !dots.is_open(),
             // After a deletion, a member that was behind must not add an old share to the restored key.
             None => {
-                self.migrated.holds(right) == Some(true) && self.copies.open_actors().any(|actor| actor == 0)
+                self.migrated.holds(right) == Some(true) && self.copies.open_dots().any(|dot| dot.actor == 0)
             }
         }
-    }
-
-    /// Returns whether a right is known to be withdrawn, as opposed to never having been granted.
-    pub(crate) fn denies(&self, right: &Right) -> bool {
-        self.dots(right).map_or_else(|| self.migrated.holds(right) == Some(false), Dots::is_open)
     }
 
     /// Returns the rights that the record knows of, held or not. A right may occur more than once.
@@ -159,9 +156,36 @@ impl Record {
         self.known_rights().filter_map(|right| right.user().filter(|_| self.holds(right))).collect()
     }
 
-    /// Returns the rights that have an open withdrawal.
-    pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Right> {
-        self.rights.iter().filter(|(_, dots)| dots.is_open()).map(|(right, _)| right)
+    /// Returns the rights that were ever withdrawn, with their dots.
+    pub(crate) fn withdrawals(&self) -> impl Iterator<Item = &(Right, Dots)> {
+        self.rights.iter().filter(|(_, dots)| !dots.is_empty())
+    }
+
+    /// Returns the part of a tombstone that another cluster needs to repeat the deletion, or `None` if the key exists.
+    /// The open withdrawals are in that part, so that an old masked object gets no more there than here.
+    pub(crate) fn proof_of_deletion(&self) -> Option<Self> {
+        let withdrawn = || self.rights.iter().filter(|(_, dots)| dots.is_open()).cloned();
+        (!self.exists()).then(|| Self { copies: self.copies.clone(), ..Self::of_rights(withdrawn()) })
+    }
+
+    /// Returns the record as a client gets it.
+    pub(crate) fn past(&self, properties: KeyProperties) -> KeyPast {
+        let held: BTreeSet<_> = self.known_rights().filter(|right| self.holds(right)).collect();
+        KeyPast {
+            copies: self.copies.clone(),
+            held: held.into_iter().cloned().collect(),
+            rights: self.rights.iter().cloned().collect(),
+            migrated: self.migrated.clone(),
+            texts: [self.label.clone(), self.id.clone()],
+            properties,
+            approved: self.one_way.approved,
+            m_value: self.one_way.m_value,
+        }
+    }
+
+    /// Returns whether a right was missing when the key was migrated, and has not been granted or withdrawn since.
+    pub(crate) fn denies_by_migration(&self, right: &Right) -> bool {
+        self.dots(right).is_none() && self.migrated.holds(right) == Some(false)
     }
 
     pub(crate) fn copies(&self) -> &Dots {
@@ -204,7 +228,7 @@ impl Record {
         one_way.show_in(key);
     }
 
-    pub(super) fn dots(&self, right: &Right) -> Option<&Dots> {
+    pub(crate) fn dots(&self, right: &Right) -> Option<&Dots> {
         self.rights.get(self.position(right).ok()?).map(|(_, dots)| dots)
     }
 

@@ -43,6 +43,11 @@ impl Records {
         self.existing.get(&handle).map(|(_, record)| record.as_ref())
     }
 
+    /// Returns the identity and the record of the token key under a handle.
+    pub(crate) fn entry(&self, handle: KeyHandle) -> Option<([u8; 16], &Record)> {
+        self.existing.get(&handle).map(|(identity, record)| (*identity, record.as_ref()))
+    }
+
     /// Returns the token key under a handle, with its identity.
     pub(crate) fn key_under(&self, handle: KeyHandle) -> Option<KeyRef> {
         self.existing.get(&handle).map(|(identity, _)| KeyRef { handle, identity: *identity })
@@ -93,8 +98,8 @@ impl Records {
         [self, other].into_iter().flat_map(compared).filter(|key| self.get(*key) != other.get(*key)).collect()
     }
 
-    pub(crate) fn deleted_handles(&self) -> impl Iterator<Item = KeyHandle> {
-        self.unsettled().chain(self.settled.iter().map(|(_, key, _)| key)).map(|key| key.handle)
+    pub(crate) fn deleted_keys(&self) -> impl Iterator<Item = KeyRef> {
+        self.unsettled().chain(self.settled.iter().map(|(_, key, _)| key))
     }
 
     /// Returns the deleted keys that had a handle.
@@ -113,36 +118,48 @@ impl Records {
         all.filter(move |(_, record)| record.known_rights().any(|right| right.user() == Some(name)))
     }
 
-    /// Returns the change that inserts a key with exactly these rights.
+    /// Returns the dots with which the deletions of the CUs of this name have ended their shares.
+    pub(crate) fn ended_shares(&self, name: &str) -> Option<&Dots> {
+        self.deleted_users.get(name)
+    }
+
+    /// Returns whether any key would still be shared with the CU of this name after a withdrawal with these dots.
+    pub(crate) fn has_share_after(&self, name: &str, withdrawal: &Dots) -> bool {
+        let share = Right::Share(name.to_owned());
+        self.knowing(name).any(|(_, record)| {
+            record.holds(&share) && !self.dots(record, &share).joined(withdrawal).is_open()
+        })
+    }
+
+    /// Returns the change that inserts a key with exactly these rights. `brought` has the insertion's dots, and the
+    /// dots that a copy carries.
     ///
-    /// It succeeds everything that this HSM knows of the key. Of the rights that the key lacks, it withdraws those
-    /// that are held here, and those in `withdrawn`, which another member may hold. It leaves the others alone, so
-    /// that it does not undo a grant that it has not heard of.
+    /// The change succeeds everything that this HSM knows of the rights that the key has. A right that the key lacks
+    /// gets a dot only if it would still be held. So the change undoes no grant that it has not heard of, and a later
+    /// grant at the copy's source can close the source's own withdrawal.
     pub(crate) fn insertion(
         &self,
         (reference, key): (KeyRef, &Key),
         rights: &BTreeSet<Right>,
-        withdrawn: &[Right],
+        brought: &Record,
         fresh: Dot,
     ) -> Record {
-        let known = self.get(reference);
-        let none = Record::default();
-        let record = known.as_deref().unwrap_or(&none);
-        let grants = rights.iter().map(|right| (right.clone(), self.dots(record, right).closed()));
-        let lacking = record.known_rights().filter(|right| record.holds(right)).chain(withdrawn);
-        let withdrawals = lacking
-            .filter(|right| !rights.contains(right))
-            .map(|right| (right.clone(), self.dots(record, right).succeeded_by(fresh)));
+        let is_known = self.get(reference).is_some();
+        let record = self.joined(reference, brought);
+        let grants = rights.iter().map(|right| (right.clone(), self.dots(&record, right).closed()));
+        let surplus = record.known_rights().filter(|right| record.holds(right) && !rights.contains(right));
+        let withdrawals = surplus.map(|right| (right.clone(), Dots::of_copy(fresh)));
         let text = |new: &String, (_, old): &(u64, String)| {
-            if known.is_some() && new == old { Default::default() } else { (fresh.stamp, new.clone()) }
+            if is_known && new == old { Default::default() } else { (fresh.stamp, new.clone()) }
         };
-        Record {
-            copies: Dots::open(fresh),
+        let mut insertion = Record {
             label: text(&key.attributes.label, &record.label),
             id: text(&key.attributes.id, &record.id),
             one_way: Record::of_one_way(key).one_way,
             ..Record::of_rights(grants.chain(withdrawals))
-        }
+        };
+        insertion.join(brought);
+        insertion
     }
 
     /// Replaces the record of a key. A tombstone is unsettled afterwards.
@@ -235,8 +252,17 @@ impl Hsm {
         }
         // A tombstone exists only if an application has imported the same value again, and got the same handle.
         let stamp = self.records.get(reference).map_or(0, |record| record.latest_stamp().saturating_add(1));
-        let creation =
-            self.records.insertion((reference, key), &self.rights_of(key), &[], Dot { stamp, actor: 0 });
+        let dot = Dot { stamp, actor: 0 };
+        let rights = self.rights_of(key);
+        let mut brought = Record::of_copies(Dots::open(dot));
+        if let Some(earlier) = self.records.get(reference) {
+            let surplus =
+                earlier.known_rights().filter(|right| earlier.holds(right) && !rights.contains(right));
+            let withdrawal =
+                |right: &Right| (right.clone(), self.records.dots(&earlier, right).succeeded_by(dot));
+            brought.join(&Record::of_rights(surplus.map(withdrawal)));
+        }
+        let creation = self.records.insertion((reference, key), &rights, &brought, dot);
         self.join_record(reference, &creation);
     }
 
@@ -267,6 +293,12 @@ impl Hsm {
         key.attributes.rights().chain(key.shared_with.iter().filter_map(|id| self.share_of(*id))).collect()
     }
 
+    /// Makes a key show exactly these rights, except for the shares of users whom this HSM lacks.
+    pub(crate) fn show_rights(&self, key: &mut Key, rights: &BTreeSet<Right>) {
+        key.attributes.set_rights(|right| rights.contains(right));
+        key.shared_with = rights.iter().filter_map(|right| self.crypto_user(right.user()?)).collect();
+    }
+
     /// Returns the number of a key's shares whose users this HSM lacks.
     pub(crate) fn missing_users(&self, handle: KeyHandle, key: &Key) -> usize {
         self.records
@@ -278,7 +310,7 @@ impl Hsm {
         self.find_user(UserType::Cu, name).ok().map(|(id, _)| id)
     }
 
-    pub(super) fn share_of(&self, user: UserId) -> Option<Right> {
+    pub(crate) fn share_of(&self, user: UserId) -> Option<Right> {
         self.users.get(&user).map(|user| Right::Share(user.name.folded()))
     }
 

@@ -100,7 +100,8 @@ impl PublishedState {
     }
 
     pub(super) fn change_context(&self, request: &Request) -> ChangeContext {
-        self.state.load().hsm.change_context(request, &self.stamper, self.clock.now())
+        let Snapshot { hsm, members } = &**self.state.load();
+        hsm.change_context(request, members, &self.stamper, self.clock.now())
     }
 
     pub(super) fn mutual_tls(&self) -> MutualTls {

@@ -4,6 +4,7 @@
 //! do not replicate at all. So all members are compared, running or stopped.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
 use std::thread;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use super::backup::{Backup, BackupDefect, BackupError, read_hsm};
 use crate::serving::socket::is_served;
 use crate::storage::directory::{CSR, DirectoryError, read_cluster_name};
-use hsm::Hsm;
+use hsm::{Hsm, UserDrift};
 
 /// The backup of one member, in memory.
 #[expect(missing_docs, reason = "the types say it")]
@@ -25,7 +26,7 @@ pub struct Candidate {
 
 /// The best source.
 pub struct Choice {
-    /// The member to copy. If the members' users differ, this one has the users that were changed last.
+    /// The member to copy. If the members' users differ, this one has the newest users, or else those changed last.
     pub source: Candidate,
     /// All other members.
     pub others: Vec<Candidate>,
@@ -137,12 +138,14 @@ pub fn choose(mut candidates: Vec<Candidate>) -> Option<Choice> {
 fn best(candidates: &[Candidate], due: &[(PathBuf, Hsm)]) -> Option<(usize, Vec<String>)> {
     let latest =
         candidates.iter().min_by_key(|it| Reverse((it.backup.hsm.accounts_changed(), it.is_running)))?;
-    let gravest_drawbacks = |it: &Candidate| {
-        [!it.is_restorable(), !it.backup.hsm.differing_accounts(&latest.backup.hsm).is_empty()]
+    let newest = with_newest_users(candidates);
+    let gravest_drawbacks = |(index, it): &(usize, &Candidate)| {
+        let differs_from_latest = !it.backup.hsm.differing_accounts(&latest.backup.hsm).is_empty();
+        [!it.is_restorable(), !newest.contains(index), differs_from_latest]
     };
-    let least = candidates.iter().map(gravest_drawbacks).min()?;
+    let least = candidates.iter().enumerate().map(|it| gravest_drawbacks(&it)).min()?;
     let mut eligible =
-        Vec::from_iter(candidates.iter().enumerate().filter(|(_, it)| gravest_drawbacks(it) == least));
+        Vec::from_iter(candidates.iter().enumerate().filter(|it| gravest_drawbacks(it) == least));
     eligible.sort_by_key(|(_, it)| (it.defect.is_some(), !it.is_running));
 
     // Comparing keys takes time, so the search ends at the first member that has missed nothing.
@@ -157,15 +160,24 @@ fn best(candidates: &[Candidate], due: &[(PathBuf, Hsm)]) -> Option<(usize, Vec<
     }
     let (index, source, mut lines) = compared.into_iter().min_by_key(|(.., missed)| missed.len())?;
 
-    // No member is right about users by having more of them: an extra user may be a missed deletion.
+    let differing = if newest.contains(&index) { Hsm::differing_settings } else { Hsm::differing_accounts };
     for other in candidates {
-        let accounts = source.backup.hsm.differing_accounts(&other.backup.hsm);
+        let accounts = differing(&source.backup.hsm, &other.backup.hsm);
         if !accounts.is_empty() {
             let [one, other] = [source, other].map(|it| it.directory.display());
             lines.push(format!("{one} and {other} differ in {}", named(accounts)));
         }
     }
     Some((index, lines))
+}
+
+/// Returns the positions of the candidates whose users are, by their stamps, at least as new as every other's. No member
+/// is right about users merely by having more of them: an extra user may be a missed deletion.
+fn with_newest_users(candidates: &[Candidate]) -> Vec<usize> {
+    let hsms = || candidates.iter().map(|candidate| &candidate.backup.hsm);
+    let are_equal = hsms().map(Hsm::users_hash).collect::<BTreeSet<_>>().len() < 2;
+    let drift = (!are_equal).then(|| UserDrift::of(hsms().map(Hsm::accounts)));
+    (0..candidates.len()).filter(|index| drift.as_ref().is_none_or(|drift| drift.is_newest(*index))).collect()
 }
 
 /// Backs up the member that the operator named, which must be in the same cluster as the HSM in the directory `own`.
@@ -200,7 +212,7 @@ impl Display for Gaps {
 }
 
 /// Lists the first items, as in `7, 9 and 20 more`.
-fn named(items: impl IntoIterator<Item: Display>) -> String {
+pub fn named(items: impl IntoIterator<Item: Display>) -> String {
     let mut items = items.into_iter();
     let first = Vec::from_iter(items.by_ref().take(MAX_NAMED).map(|item| item.to_string())).join(", ");
     match items.count() {

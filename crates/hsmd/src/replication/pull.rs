@@ -274,7 +274,7 @@ impl Exchange<'_> {
         let unmasked = self.replica.worker.with_vault(move |vault| {
             let unmask = |object: Vec<u8>| match vault.unmask(&object)? {
                 CopiedObject::Key(key) => Ok(key),
-                CopiedObject::User(_) => Err(Refusal::MaskedObjectInvalid),
+                CopiedObject::User(_) | CopiedObject::Deletions(_) => Err(Refusal::MaskedObjectInvalid),
             };
             offered.into_iter().map(|offered| offered.map(unmask)).collect::<Result<Vec<_>, _>>()
         });

@@ -55,6 +55,10 @@ pub enum ControlRequest {
     Health,
     /// Asks for the HSM's [`Activity`]. A daemon of release 2.0.0 closes the connection instead.
     Activity,
+    /// Asks for the [hash of the HSM's users](hsm::Hsm::users_hash), which is a `u128`.
+    UsersHash,
+    /// Asks for the HSM's [`Accounts`](hsm::Accounts).
+    Accounts,
 }
 
 /// What a snapshot does not tell about a running HSM.
@@ -144,6 +148,8 @@ async fn handle(
             let replicates = hsm.upgrade()?.replication.is_started.load(Ordering::Relaxed);
             encode(&Activity { logins: engine.snapshot().await?.logged_in_users(), replicates })
         }
+        ControlRequest::UsersHash => encode(&engine.snapshot().await?.users_hash()),
+        ControlRequest::Accounts => encode(&engine.snapshot().await?.accounts()),
         ControlRequest::DescribeDaemon => encode(&daemon.map(|daemon| &daemon.info)),
         ControlRequest::StopDaemon(meant) => {
             afterwards = daemon.filter(|daemon| daemon.info == meant).map(Daemon::stop_on_drop);

@@ -215,8 +215,8 @@ async fn serve_calls(
         let fault = trigger_fault(frames, &terms, shared).await?;
         let fault_may_close = damage::may_close_after(&call.request, &terms);
 
-        // A login raises the size limit of frames, but only `InsertKeys` may use the extra room.
-        if frame.len() > MAX_CALL && !matches!(*call.request, Request::InsertKeys(_)) {
+        // A login raises the size limit of frames, but only a batch may use the extra room.
+        if frame.len() > MAX_CALL && !call.request.is_batch() {
             return Err(frame::MessageError.into());
         }
         let name = call.request.name();

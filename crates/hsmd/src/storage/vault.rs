@@ -161,7 +161,7 @@ impl Vault {
     /// Fails if a key's value cannot be decrypted, or the library fails.
     pub fn mask(&self, copied: CopiedObject) -> Result<Vec<u8>, CryptoError> {
         let copied = match copied {
-            user @ CopiedObject::User(_) => user,
+            other @ (CopiedObject::User(_) | CopiedObject::Deletions(_)) => other,
             CopiedObject::Key(key) => {
                 let value = self.value(&key.material)?;
                 let wrapped = Wrapped(seal(&self.masking, VALUE_AAD, &value)?);
@@ -197,7 +197,7 @@ impl Vault {
         }
         let plaintext = open(&self.masking, header, sealed).ok_or(damaged)?;
         match postcard::from_bytes(&plaintext).map_err(|_| damaged)? {
-            CopiedObject::User(user) => Ok(CopiedObject::User(user)),
+            other @ (CopiedObject::User(_) | CopiedObject::Deletions(_)) => Ok(other),
             CopiedObject::Key(key) => {
                 let value = open(&self.masking, VALUE_AAD, &key.material.wrapped.0).ok_or(damaged)?;
                 let material = self.encrypt_value(&value).map_err(|_| damaged)?;

@@ -15,12 +15,13 @@ use crate::tools::advice::{
     KeyVersion, Passwords, explain_remaining_differences, key_attribute_changes, key_user_changes,
     remaining_differences,
 };
-use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm, conflict_policy};
+use crate::tools::cli::replication::{HsmsByFinding, NEWEST_UNKNOWN, UsersByHsm, conflict_policy, recall};
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
 use client::{Coverage, Key};
 use protocol::compare::UserFingerprint;
+use protocol::direction::RecallPast;
 use protocol::masked::{ExtractKey, HandleChoice, InsertKey};
 
 #[derive(Args)]
@@ -59,11 +60,17 @@ impl Replicate {
         let is_on_all = masked_objects.len() >= session.cluster().members().len();
         // The source may also be the destination. That is a way to repair a key whose copies differ.
         let is_repair = self.source_cluster_id == self.destination_cluster_id;
-        if !is_on_all || !(is_repair || are_equal_on_all(session, &originals)) {
-            return Err(CliError::new("The selected key is not synchronized throughout the cluster"));
-        }
-        let (source_hsm, object) =
-            masked_objects.into_iter().next().ok_or_else(|| CliError::new("No HSM has the key"))?;
+        let newest = match is_repair {
+            true => newest_member(session, &key, masked_objects.iter().map(|(number, _)| *number)),
+            false => masked_objects
+                .first()
+                .map(|(number, _)| *number)
+                .filter(|_| are_equal_on_all(session, &originals)),
+        };
+        let (source_hsm, object) = masked_objects
+            .into_iter()
+            .find(|(number, _)| is_on_all && Some(*number) == newest)
+            .ok_or_else(|| CliError::new("The selected key is not synchronized throughout the cluster"))?;
         let original = originals.remove(&source_hsm);
         let source_users = UsersByHsm::read(session);
 
@@ -180,6 +187,21 @@ impl Replicate {
             });
         }
     }
+}
+
+/// Returns the HSM whose key has every change that the other `members` have.
+fn newest_member(
+    session: &mut Session<'_>,
+    key: &Key,
+    mut members: impl Iterator<Item = usize>,
+) -> Option<usize> {
+    let evidence = recall(session, RecallPast { users: Vec::new(), keys: vec![key.id()] });
+    let first = members.next().filter(|_| members.all(|number| evidence.has_asked(number)))?;
+    let newest = evidence.newest_key(key.id(), first);
+    if newest.is_none() {
+        session.console.hint(NEWEST_UNKNOWN);
+    }
+    newest
 }
 
 /// Returns whether every HSM of the selected cluster has the same version of a key.

@@ -6,17 +6,20 @@ use std::collections::BTreeMap;
 use clap::Args;
 
 use super::{UserOptions, list};
-use crate::tools::advice::{Passwords, has_same_credentials, stays_locked, user_changes};
+use crate::tools::advice::{
+    Passwords, has_newer_credentials, has_same_credentials, stays_locked, supersedes, user_changes,
+};
 use crate::tools::cli::login::role;
-use crate::tools::cli::replication::{HsmsByFinding, UsersByHsm, conflict_policy};
+use crate::tools::cli::replication::{HsmsByFinding, NEWEST_UNKNOWN, UsersByHsm, conflict_policy, recall};
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
 use client::{Coverage, Error};
 use protocol::Refusal;
 use protocol::compare::UserDetails;
+use protocol::direction::{Account, RecallPast, Restoring, Route};
 use protocol::masked::{ExtractUser, InsertUser};
-use protocol::user::UserRow;
+use protocol::user::{UserId, UserRow};
 
 #[derive(Args)]
 pub(in crate::tools::cli) struct Replicate {
@@ -50,16 +53,15 @@ impl Replicate {
         session.connect()?;
         let found = self.user.look_up_existing(session)?;
         let missed = session.cluster().missed_besides(&Vec::from_iter(found.keys().copied()));
-        let (source_hsm, id) = found
-            .iter()
-            .find_map(|(number, user)| Some((*number, user.as_ref()?.id)))
-            .ok_or_else(|| CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed))?;
-        let masked_user =
-            session.run(async |cluster| cluster.send_to(source_hsm, ExtractUser { id }).await)?;
+        if found.values().all(Option::is_none) {
+            return Err(CliError::from(Refusal::NoSuchUser).unless_missed("such a user", &missed));
+        }
         let source_users = UsersByHsm::read(session);
         let user_type = self.user.role.user_type();
         let originals = source_users.details(user_type, &self.user.username);
-        self.check_consistent(&found, &originals)?;
+        let (source_hsm, id) = self.choose_source(session, &found, &originals)?;
+        let masked_user =
+            session.run(async |cluster| cluster.send_to(source_hsm, ExtractUser { id }).await)?;
         // An HSM that has not responded may be the only one that has the user's latest password.
         if self.is_to_another_cluster() && session.coverage == Coverage::All && !missed.0.is_empty() {
             return Err(Error::NotStarted(missed).into());
@@ -69,7 +71,11 @@ impl Replicate {
         session.connect()?;
         let earlier_users = UsersByHsm::read(session);
         let existing = conflict_policy(&self.source_cluster_id, &self.destination_cluster_id, self.replace);
-        session.insert("User", InsertUser { object: masked_user, existing }, session.coverage)?;
+        session.insert(
+            "User",
+            InsertUser { object: masked_user, existing, planned: None },
+            session.coverage,
+        )?;
 
         if let Some(original) = originals.get(&source_hsm) {
             self.warn_of_result(session, original, &earlier_users.details(user_type, &self.user.username));
@@ -84,24 +90,45 @@ impl Replicate {
         self.source_cluster_id != self.destination_cluster_id
     }
 
-    /// Fails if the source's HSMs disagree about the user, because the copy would come from an arbitrary one of them.
-    /// `found` has the user's entry on each HSM that has responded, and `details` the user's credentials there.
-    fn check_consistent(
+    /// Returns the HSM to copy from, and the user's ID there. `found` has the user's entry on each HSM that has responded,
+    /// and `details` the user's credentials there.
+    ///
+    /// A copy to another cluster needs HSMs that agree about the user. A repair takes the newest credentials.
+    fn choose_source(
         &self,
+        session: &mut Session<'_>,
         found: &BTreeMap<usize, Option<UserRow>>,
         details: &BTreeMap<usize, &UserDetails>,
-    ) -> Result<(), CliError> {
-        let differ = |one: &UserDetails, other: &UserDetails| {
-            Passwords::compare(one, other) == Passwords::Different
-                || (one.quorum_key, one.second_factor) != (other.quorum_key, other.second_factor)
+    ) -> Result<(usize, UserId), CliError> {
+        let agree = |one: &UserDetails, other: &UserDetails| {
+            Passwords::compare(one, other) != Passwords::Different
+                && (one.quorum_key, one.second_factor) == (other.quorum_key, other.second_factor)
         };
-        let may_differ = details.len() < found.len()
-            || details.values().any(|one| details.values().any(|other| differ(one, other)));
-
-        if found.values().any(Option::is_none) || (may_differ && self.is_to_another_cluster()) {
-            return Err(CliError::new("Specified user is inconsistent across the cluster"));
-        }
-        Ok(())
+        let may_replace = |one: &UserDetails, other: &UserDetails| match self.is_to_another_cluster() {
+            true => agree(one, other) && one.locked == other.locked,
+            false => supersedes(one, other) || (agree(one, other) && !has_newer_credentials(other, one)),
+        };
+        // A member that has missed a deletion may have the deleted user, and the other members her successor.
+        let account = Account::new(self.user.role.user_type(), &self.user.username);
+        let request = RecallPast { users: vec![account.clone()], keys: Vec::new() };
+        let evidence = (!self.is_to_another_cluster()).then(|| recall(session, request)).unwrap_or_default();
+        let is_right = |number: &usize| {
+            let route = Route { source: *number, destination: *number };
+            let own = details
+                .get(number)
+                .filter(|_| evidence.plan_user(&account, route, Restoring::Nothing).is_ok());
+            own.is_some_and(|own| {
+                found.keys().all(|it| details.get(it).is_some_and(|other| may_replace(own, other)))
+            })
+        };
+        // Only an admin gets details. To anybody else, the first HSM refuses the extraction.
+        let mut holders = found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?.id)));
+        holders.find(|(number, _)| details.is_empty() || is_right(number)).ok_or_else(|| {
+            if !self.is_to_another_cluster() {
+                session.console.hint(NEWEST_UNKNOWN);
+            }
+            CliError::new("Specified user is inconsistent across the cluster")
+        })
     }
 
     /// Warns if the copy has replaced a user with other credentials, or has left the user locked out. `original` has

@@ -1,6 +1,6 @@
 //! Advice after `compareHSM`, on how to make the other servers match the *source*: the server whose users and keys the
-//! operator has declared to be right. No suggested step changes the source, except to give it credentials that it has
-//! missed.
+//! operator has declared to be right. No suggested step changes the source, except to give it what it has missed in
+//! its own cluster.
 //!
 //! `compareHSM` itself prints a plan, which is a list of copy commands. Scripts may run that plan unattended, so it
 //! removes nothing, and removals appear only in this advice.
@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::direction::{delete_user_line, mirroring, restoration, source_repairs};
 use super::steps::{Steps, on_each};
 use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS, has_newer_credentials};
 use crate::tools::cmu::Session;
@@ -21,8 +22,7 @@ use crate::tools::cmu::compare::{
 use crate::ui::plural::counted;
 use protocol::key::KeyHandle;
 
-/// The advice if the operator has named no source. If only some servers have a user or key, the console cannot tell
-/// whether those servers have missed its deletion, or the others have missed its creation.
+/// The advice if the operator has named no source. The console cannot tell which of two clusters is to survive.
 pub(in crate::tools::cmu) const NO_SOURCE: &str =
     "You must choose the source, the server whose users and keys are right: compareHSM <source-server>";
 
@@ -83,7 +83,9 @@ impl Comparison<'_> {
     /// keys are removed.
     pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
-        let mut hints = Vec::from_iter(self.older_credentials_hint(session));
+        let mut hints = source_repairs(session, source, self.plans, self.labels);
+        hints.extend(restoration(session, source, self.plans));
+        hints.extend(self.older_credentials_hint(session));
         if !self.newer_copies.is_empty() {
             let copies = self.newer_copies.iter();
             let steps =
@@ -97,6 +99,7 @@ impl Comparison<'_> {
             hints.push(format!("To make the others match server {source}: {steps}"));
         }
         hints.extend(self.unlock_hints(session));
+        hints.extend(mirroring(session, source, self.plans, self.labels));
 
         let (with_source, other_clusters): (Vec<_>, Vec<_>) =
             session.clusters().into_iter().partition(|cluster| cluster.contains(&source));
@@ -131,9 +134,11 @@ impl Comparison<'_> {
         let mut steps = Steps::new(session);
         let mut names = BTreeSet::new();
         for destination in &self.inventories.compared {
-            for name in
-                source.users.keys().filter(|name| self.newer_copies.iter().all(|copy| copy.name != **name))
-            {
+            let is_settled = |name: &Name| {
+                self.newer_copies.iter().any(|copy| copy.name == *name)
+                    || self.plans.iter().any(|plan| plan.holds_back_user(name))
+            };
+            for name in source.users.keys().filter(|name| !is_settled(name)) {
                 if destination
                     .details(name)
                     .zip(source.details(name))
@@ -262,7 +267,8 @@ impl Comparison<'_> {
         ))
     }
 
-    /// Returns the users and keys that a server of `cluster` has, and no server of `baseline` has.
+    /// Returns the users and keys that a server of `cluster` has, and no server of `baseline` has. Those that
+    /// `syncHSM -delete` would delete are left out.
     pub(super) fn surplus(&self, baseline: &[usize], cluster: &[usize]) -> Surplus<'_> {
         let baseline: Vec<&Inventory> =
             baseline.iter().filter_map(|number| self.inventories.of(*number)).collect();
@@ -271,13 +277,20 @@ impl Comparison<'_> {
         let is_surplus = |name: &&Name| !baseline.iter().any(|inventory| inventory.users.contains_key(*name));
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
+            let plan = self.plans.iter().filter(|plan| plan.destination == inventory.number);
+            let deleted = plan.flat_map(CopyPlan::deleted_on_source);
+            let deleted_users: BTreeSet<_> = deleted.clone().flat_map(Items::users).collect();
+            let deleted_keys: BTreeSet<_> = deleted.flat_map(Items::keys).collect();
             // If a CU has run `compareHSM`, only keys were compared.
             if self.inventories.crypto_user.is_none() {
-                for name in inventory.users.keys().filter(is_surplus) {
+                for name in
+                    inventory.users.keys().filter(is_surplus).filter(|name| !deleted_users.contains(name))
+                {
                     surplus.users.entry(name).or_default().push(inventory.number);
                 }
             }
-            for key in inventory.keys.iter().filter(|key| !baseline_handles.contains(&key.handle)) {
+            let is_own = |handle| !baseline_handles.contains(&handle) && !deleted_keys.contains(&handle);
+            for key in inventory.keys.iter().filter(|key| is_own(key.handle)) {
                 let Some(owner) = inventory.owner(key) else { continue };
                 surplus.keys.entry(owner).or_default().insert(key.handle);
             }
@@ -321,8 +334,4 @@ fn user_removals(session: &Session<'_>, users: &BTreeMap<&Name, Vec<usize>>) -> 
         )
     };
     groups.into_iter().map(removal).collect()
-}
-
-pub(super) fn delete_user_line(name: &Name) -> String {
-    format!("deleteUser {} {}", name.user_type, name.word())
 }

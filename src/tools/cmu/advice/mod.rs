@@ -38,6 +38,7 @@ mod account;
 mod approvals;
 mod comparison;
 mod copying;
+pub(super) mod direction;
 mod failed_command;
 pub(super) mod forgotten_login;
 mod login;

@@ -2,14 +2,17 @@
 //!
 //! The source is the server that the operator has declared to be right. What it lacks is the [`Surplus`], and the
 //! servers that have a surplus user or key are its *holders*. Either the source has missed a creation, or the holders
-//! have missed a deletion. Only the operator knows which, so the advice covers both cases.
+//! have missed a deletion. The advice covers both cases, unless the deletion is known. A deletion that `syncHSM
+//! -delete` can repeat is no surplus; see [`direction`](super::direction).
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::comparison::{Comparison, KEYS_FIRST, Surplus, delete_user_line};
+use super::comparison::{Comparison, KEYS_FIRST, Surplus};
+use super::direction::delete_user_line;
 use super::steps::Steps;
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{Items, Name, format_servers};
+use protocol::direction::Route;
 
 impl Comparison<'_> {
     /// Returns the hints for the surplus in `cluster`, the servers of the source's cluster. The hint for a missed
@@ -78,13 +81,25 @@ impl Comparison<'_> {
             Items::Keys(Vec::from_iter(handles)),
         ];
         let names: Vec<_> = items.iter().filter(|items| items.len() > 0).map(format_items).collect();
-        format!(
-            "Unlike server {source}, {} {} {}.\nIf server {source} missed a creation, choose another source: compareHSM {}",
-            format_servers(holders),
-            if holders.len() == 1 { "has" } else { "have" },
-            names.join(" and "),
-            holders.first().unwrap_or(&source)
-        )
+        let holder = *holders.first().unwrap_or(&source);
+        let verb = if holders.len() == 1 { "has" } else { "have" };
+        let listing =
+            format!("Unlike server {source}, {} {verb} {}.", format_servers(holders), names.join(" and "));
+        if self.is_deleted(surplus, holder) {
+            return listing;
+        }
+        format!("{listing}\nIf server {source} missed a creation, choose another source: compareHSM {holder}")
+    }
+
+    /// Returns whether the source's cluster is known to have deleted all of a holder's surplus.
+    fn is_deleted(&self, surplus: &Surplus<'_>, holder: usize) -> bool {
+        let route = Route { source: self.source, destination: holder };
+        let evidence = &self.inventories.evidence;
+        let key = |handle| Some(self.inventories.of(holder)?.keys.get(handle)?.reference());
+        surplus.users.keys().all(|name| matches!(evidence.user_deletion(&name.account(), route), Ok(Some(_))))
+            && surplus.keys.values().flatten().all(|handle| {
+                key(*handle).is_some_and(|key| matches!(evidence.key_deletion(key, route), Ok(Some(_))))
+            })
     }
 
     /// Returns the hints that delete a surplus from its holders.

@@ -78,6 +78,9 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         // The destination lacks a user of the key. `syncKey` itself prints the `syncUser` lines that copy the user.
         R::MaskedOwnerMissing => NoAdvice,
         R::HandleTaken => Remedy::HandleTaken,
+        R::CopyIsOlder => Line("Copy in the other direction, or repeat the change there with the quorum's approvals"),
+        R::DeletedSincePlan | R::DeletionIsOlder => Line("Compare the servers again: compareHSM"),
+        R::DeletionNeedsQuorum => Line("Use deleteUser, with approvals"),
 
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),
@@ -117,7 +120,6 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         | R::SecondFactorMissing
         | R::SecondFactorForOfficers
         | R::ServiceNotOffered
-        | R::CopyIsOlder
         | R::CopyDiffers
         | R::CreatedAlready
         | R::DeletedAlready

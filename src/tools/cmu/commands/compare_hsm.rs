@@ -13,9 +13,9 @@ use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
 use crate::tools::cmu::compare::{
-    self, CopyPlan, Difference, Inventories, Items, Labels, Name, NewerCopy, NotCompared, Selection, Skipped,
-    copies_of_newer_credentials, fetch_inventories, find_differences, format_differences, format_for_screen,
-    format_servers, plan_copies,
+    self, CopyPlan, Deleting, Difference, Inventories, Items, Labels, NewerCopy, NotCompared, Selection,
+    Skipped, Wanted, copies_of_newer_credentials, fetch_inventories, find_differences, format_differences,
+    format_for_screen, format_servers, plan_all,
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::session::no_such_server;
@@ -26,6 +26,7 @@ use crate::ui::{Screen, rows};
 use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::compare::PrintKeys;
+use protocol::direction::Restoring;
 
 pub(super) static COMMAND: Command = Command {
     name: "compareHSM",
@@ -34,7 +35,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Show how the users and keys of the HSMs differ",
     description: "\
 Compares the users and keys of all servers, and shows what differs and where. Nothing is changed. A CO compares all
-users and keys; a CU compares only their own keys.
+users and keys; a CU compares only their own keys. What a server lacks is deleted if that server has deleted it, and
+otherwise missing.
 
 Users are compared by credentials, second factor, registered key and lock state. Keys are compared by value, owner,
 sharing, attributes and quorum. Stored certificates, trust anchors and user IDs are compared too. Letters stand for
@@ -45,8 +47,8 @@ A CO also compares the M values of services 3 and 4, and the cluster quorum. Cou
 type and audit logs are not compared.
 
 With a source server, the command also prints the commands that make the other servers match it, and lists what
-needs manual repair. These commands delete nothing. With an output file, they are written to that file. Run them
-after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
+needs manual repair. These commands delete nothing, and give back nothing that was deleted or withdrawn. With an
+output file, they are written to that file. Run them after loginHSM and with --yes, because syncUser and syncKey prompt before they replace anything.
 
 The HSMs of one cluster replicate keys and certificates automatically. For different keys with one handle, see the
 manual's recovery.md. If credentials differ, the newer ones are marked, and the commands copy those within the
@@ -100,7 +102,7 @@ impl Action for CompareHsm {
         let settings = others::compare_settings(session, &mut inventories)?;
 
         let screen = self.available_screen(session);
-        let differences = find_differences(&Vec::from_iter(&inventories.compared));
+        let differences = find_differences(&Vec::from_iter(&inventories.compared), &inventories.evidence);
         let labels =
             Labels::read(session, &inventories, &differences.iter().filter_map(Difference::key).collect());
         print_differences(session, &differences, &labels, screen);
@@ -112,7 +114,7 @@ impl Action for CompareHsm {
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
             session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
-            let newer_copies = newer_credentials(session, &inventories, source);
+            let newer_copies = newer_credentials(session, &inventories, source, &plans);
             let newer = newer_lines(session, &newer_copies);
             let full_plan = plan_text(source, &plans, &newer, "");
             let is_plan_condensed = self.file.is_none()
@@ -317,27 +319,31 @@ fn format_count(number: usize, singular: &str, plural: &str) -> String {
 
 /// Plans the copies that make the other servers match the source.
 fn plan_copies_from(
-    session: &Session<'_>,
+    session: &mut Session<'_>,
     inventories: &Inventories,
     source: usize,
 ) -> Result<Vec<CopyPlan>, Stop> {
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
-    let destinations = inventories.compared.iter().filter(|inventory| inventory.number != source);
-    let planned = destinations.map(|inventory| {
-        let login = session.server(inventory.number).and_then(|server| server.login());
-        let login = login.map(|who| Name::new(who.user_type, &who.name));
-        plan_copies(from, inventory, &Selection::Everything, login.as_ref())
-    });
-    Ok(planned.collect())
+    let wanted = Wanted {
+        selection: Selection::Everything,
+        restoring: Restoring::Nothing,
+        deleting: Deleting::Nothing,
+    };
+    Ok(plan_all(session, inventories, from, &wanted))
 }
 
 /// Returns the copies of the credentials that the source has missed.
-fn newer_credentials(session: &Session<'_>, inventories: &Inventories, source: usize) -> Vec<NewerCopy> {
+fn newer_credentials(
+    session: &Session<'_>,
+    inventories: &Inventories,
+    source: usize,
+    plans: &[CopyPlan],
+) -> Vec<NewerCopy> {
     let own_cluster =
         session.clusters().into_iter().find(|cluster| cluster.contains(&source)).unwrap_or_default();
-    let copies = |from| copies_of_newer_credentials(&inventories.compared, from, &own_cluster);
+    let copies = |from| copies_of_newer_credentials(inventories, from, &own_cluster, plans);
     inventories.of(source).map(copies).unwrap_or_default()
 }
 
@@ -377,12 +383,18 @@ fn plan_text(source: usize, plans: &[CopyPlan], newer: &[String], remark_prefix:
         "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
     );
     let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
+    let has_partial_keys = plans.iter().any(CopyPlan::has_partial_keys);
     if !lines.is_empty() {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
-    } else if newer.is_empty() {
+    } else if newer.is_empty() && !has_partial_keys {
         text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
     }
-    text + &newer_text(source, newer, remark_prefix) + &skipped_lines(plans, remark_prefix, Items::text)
+    text += &newer_text(source, newer, remark_prefix);
+    // This command comes last, because it fails for the rights that it leaves out, and a failure can end a script.
+    if has_partial_keys {
+        text.push_str(&format!("server {source}\nsyncHSM all keys\nexit\n"));
+    }
+    text + &skipped_lines(plans, remark_prefix, Items::text)
 }
 
 /// Formats the lines about objects that need manual repair.

@@ -91,19 +91,23 @@ impl Share {
         })
     }
 
-    /// Makes an unshare that needs no share, and leaves out each server that lacks the key or the users.
+    /// Makes an unshare that needs no share, and leaves out each server that lacks the key. A server that lacks one of
+    /// the users may still have a share that waits for that user.
     fn unshare_if_shared(&self, session: &mut Session<'_>) -> Result<(), Stop> {
         let handle = self.handle;
         let scope = session.scope();
         session.reconnect(&scope);
         let checked = self.check_users(session)?;
-        let mut skipped = checked.servers_without_users()?;
+        let names = checked.names()?;
         let described = session
             .without_fault_count(async |cluster| cluster.read(&scope, DescribeKey { handle }).await)?;
         let lacks_key = Err(ServerError::Refused(Refusal::InvalidHandle));
-        skipped.extend(
-            scope.iter().zip(described).filter(|(_, it)| *it == lacks_key).map(|(number, _)| *number),
-        );
+        let mut skipped: Vec<_> = scope
+            .iter()
+            .zip(described)
+            .filter(|(_, it)| *it == lacks_key)
+            .map(|(number, _)| *number)
+            .collect();
         // If no server could make the change, all are asked, so that their refusals are shown.
         if scope.iter().all(|number| skipped.contains(number)) {
             skipped.clear();
@@ -115,7 +119,7 @@ impl Share {
         };
         // As for a share by name, the probe settles which servers take part.
         change.run_after_probe(session, ListTokens, |session, servers| {
-            UserLists::read(session, servers).request(|users| self.operation_among(users))
+            UserLists::read(session, servers).request(|users| self.operation_with_absent(users, &names))
         })
     }
 }

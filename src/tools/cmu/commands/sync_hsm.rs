@@ -1,20 +1,21 @@
 //! The `syncHSM` command.
 //!
-//! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies that
-//! each destination needs. After a dry run and a confirmation, it makes the copies. Finally it plans once more, to find
-//! out what still differs.
+//! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies and
+//! deletions that each destination needs. After a dry run and a confirmation, it makes them. Finally it plans once
+//! more, to find out what still differs.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use crate::tools::Permit;
+use crate::tools::cmu::advice::direction::source_repairs;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
-    CopyPlan, Inventories, Labels, Name, Selection, fetch_inventories, format_preview, plan_copies,
-    warn_before_plan, warn_of_locked_cos, warn_of_renumbered_users,
+    CopyPlan, Deleting, Inventories, Labels, Name, Selection, Wanted, fetch_inventories, format_preview,
+    keep_clusters_whole, plan_all, warn_before_plan, warn_of_locked_cos, warn_of_renumbered_users,
 };
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
@@ -23,11 +24,12 @@ use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
-use crate::tools::cmu::transfer::{TransferProgress, TransferResult, execute_plans};
+use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_users, execute_plans};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
 use client::cluster::{PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
+use protocol::direction::Restoring;
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
 use protocol::user::UserType;
 use protocol::{Operation, Refusal};
@@ -35,7 +37,7 @@ use protocol::{Operation, Refusal};
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
     intent: Intent::Change,
-    arguments: &[DESTINATION, CHOICE],
+    arguments: &[DESTINATION, CHOICE, DELETE, RESTORE],
     summary: "Copy all users and keys to other servers (server mode)",
     description: "\
 Copies users and keys from the selected server to another server, or to all others. You can restrict this to users,
@@ -43,12 +45,18 @@ to keys, or to the keys of one user, given by name or by ID on the selected serv
 these servers. A CO can copy users and keys; a CU only their own keys.
 
 The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
-and prompts for confirmation. Users are copied before their keys, by the rules of syncUser and syncKey. Nothing is
-deleted, no key is replaced by a different key with the same handle, and no user's credentials are replaced by older
-ones. Objects that are already identical are skipped, so the command can be interrupted and run again.
+and prompts for confirmation. Users are copied before their keys. No key is replaced by a different key with the same
+handle, and no user's credentials by older ones. Identical objects are skipped, so the command can be interrupted and
+run again.
+
+A key loses the shares and permissions that the source lacks. But no user, key or right comes back that either cluster
+has deleted or withdrawn, unless you add -restore.
+
+With -delete, the destination also loses the users and keys that the source's cluster has deleted. What that cluster
+never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
 
 Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
-additional users and keys on it do not count.",
+additional users and keys on it count only if -delete had to leave them.",
     example: "syncHSM all",
     permission: Some(Permission::of::<InsertKeys>()),
     build: |args| {
@@ -60,7 +68,9 @@ additional users and keys on it do not count.",
         } else {
             args.optional_value(&USER_ID, UserRef::parse)?.map_or(SyncChoice::Everything, SyncChoice::KeysOf)
         };
-        Ok(Box::new(SyncHsm { destination, choice }))
+        let restoring = if args.has(&RESTORE) { Restoring::Everything } else { Restoring::Nothing };
+        let deleting = if args.has(&DELETE) { Deleting::AsSource } else { Deleting::Nothing };
+        Ok(Box::new(SyncHsm { destination, choice, restoring, deleting }))
     },
 };
 
@@ -69,11 +79,15 @@ const ALL: Argument = Argument::switch("all");
 const CHOICE: Argument = USER_ID.or(&[USERS, KEYS]).optional();
 const USERS: Argument = Argument::switch("users");
 const KEYS: Argument = Argument::switch("keys");
+const DELETE: Argument = Argument::switch("-delete").deleting();
+const RESTORE: Argument = Argument::switch("-restore");
 
 struct SyncHsm {
     /// The server to copy to, or `None` for all other servers.
     destination: Option<usize>,
     choice: SyncChoice,
+    restoring: Restoring,
+    deleting: Deleting,
 }
 
 /// What the command line asks to copy. [`SyncHsm::selection`] turns this into what is really copied.
@@ -93,16 +107,22 @@ impl Action for SyncHsm {
         let permit = session.permit_on(&destinations)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
-        let mut sync =
-            SyncRun { session, source, scope, selection: Selection::Everything, covered_users: Vec::new() };
+        let wanted =
+            Wanted { selection: Selection::Everything, restoring: self.restoring, deleting: self.deleting };
+        let mut sync = SyncRun { session, source, scope, wanted, covered_users: Vec::new() };
 
         let inventories = sync.compare_servers()?;
-        sync.selection = self.selection(sync.session, &inventories, source)?;
+        sync.wanted.selection = self.selection(sync.session, &inventories, source)?;
 
         let plans = sync.plans(&inventories);
         sync.covered_users = sync.selected_users(&inventories, &plans);
         let count_before_dry_run = plans.len();
-        let plans = sync.dry_run(plans)?;
+        let mut plans = sync.dry_run(plans)?;
+        if plans.len() < count_before_dry_run {
+            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
+            sync.session.tally.note_differences();
+            keep_clusters_whole(sync.session, &inventories, source, &mut plans);
+        }
         let covers_all_servers = inventories.missing.is_empty();
 
         print_plans(sync.session, &plans);
@@ -115,17 +135,15 @@ impl Action for SyncHsm {
             // The dry run has failed for every destination.
             return Err(Stop::Servers);
         }
-        if plans.len() < count_before_dry_run {
-            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
-            sync.session.tally.note_differences();
-        }
         if plans.iter().all(CopyPlan::is_empty) {
+            sync.pass_on_lives(permit, &plans)?;
             // There is nothing to copy, so the first comparison is also the final one.
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, covers_all_servers);
         }
 
         confirm_with_banner(sync.session)?;
+        sync.pass_on_lives(permit, &plans)?;
         let results = sync.copy(permit, &plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
@@ -199,7 +217,7 @@ struct SyncRun<'a, 'b> {
     source: usize,
     /// The servers that take part, with the source first.
     scope: Vec<usize>,
-    selection: Selection,
+    wanted: Wanted,
     /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
     /// command copies only keys.
     covered_users: Vec<Name>,
@@ -225,7 +243,7 @@ impl SyncRun<'_, '_> {
     /// Returns the source's users whom no plan skips, or none if only keys are selected.
     fn selected_users(&self, inventories: &Inventories, plans: &[CopyPlan]) -> Vec<Name> {
         let is_skipped = |name: &Name| plans.iter().any(|plan| plan.skips_user(name));
-        match (&self.selection, inventories.of(self.source)) {
+        match (&self.wanted.selection, inventories.of(self.source)) {
             (Selection::Everything | Selection::Users, Some(source)) => {
                 source.users.keys().filter(|name| !is_skipped(name)).cloned().collect()
             }
@@ -234,16 +252,9 @@ impl SyncRun<'_, '_> {
     }
 
     /// Returns a plan for each destination that has been compared.
-    fn plans(&self, inventories: &Inventories) -> Vec<CopyPlan> {
+    fn plans(&mut self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
-        let destinations = inventories.compared.iter().filter(|inventory| inventory.number != self.source);
-        destinations
-            .map(|inventory| {
-                let login = self.session.server(inventory.number).and_then(|server| server.login());
-                let login = login.map(|who| Name::new(who.user_type, &who.name));
-                plan_copies(from, inventory, &self.selection, login.as_ref())
-            })
-            .collect()
+        plan_all(self.session, inventories, from, &self.wanted)
     }
 
     /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
@@ -288,7 +299,9 @@ impl SyncRun<'_, '_> {
                 .pop();
             match extracted {
                 Some(Ok(object)) => {
-                    return self.dry_run_on(plan.destination, InsertUser { object, existing: on_conflict });
+                    let planned = plan.user_terms.get(&id).cloned();
+                    return self
+                        .dry_run_on(plan.destination, InsertUser { object, existing: on_conflict, planned });
                 }
                 Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
                 Some(Err(failure)) => {
@@ -316,7 +329,10 @@ impl SyncRun<'_, '_> {
         if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
             return;
         }
-        let handles = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle).collect();
+        let copied = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle);
+        let handles = copied
+            .chain(plans.iter().flat_map(|plan| &plan.deleted_keys).map(|(key, _)| key.handle))
+            .collect();
         let labels = Labels::read(self.session, inventories, &handles);
         let text = format_preview(inventories, self.source, plans, &labels);
         self.session.hint_at_clusters();
@@ -333,9 +349,22 @@ impl SyncRun<'_, '_> {
         }
     }
 
+    fn pass_on_lives(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<(), Stop> {
+        let (source, interrupt) = (self.source, self.session.interrupt.clone());
+        let copying =
+            async |cluster: &mut _| copy_equal_users(permit, cluster, source, plans, &interrupt).await;
+        Ok(self.session.without_fault_count(copying)?)
+    }
+
     /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
     fn copy(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
-        let total = plans.iter().map(|plan| plan.users.len().saturating_add(plan.keys.len())).sum();
+        let total = plans
+            .iter()
+            .flat_map(|plan| {
+                [plan.users.len(), plan.keys.len(), plan.deleted_users.len(), plan.deleted_keys.len()]
+            })
+            .sum();
+        let clusters = self.session.clusters();
         let progress = TransferProgress::new(total);
         let interrupt = self.session.interrupt.clone();
         let source = self.source;
@@ -344,7 +373,8 @@ impl SyncRun<'_, '_> {
                 // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
                 // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
                 let previous_interrupt = cluster.set_interrupt(Interrupt::default());
-                let copied = execute_plans(permit, cluster, source, plans, &progress, &interrupt).await;
+                let copied =
+                    execute_plans(permit, cluster, source, plans, &clusters, &progress, &interrupt).await;
                 cluster.set_interrupt(previous_interrupt);
                 copied
             },
@@ -419,8 +449,10 @@ impl SyncRun<'_, '_> {
                     }
                 }
             }
-            text.push_str(&format_verdict(&server_name, self.source, &self.selection, remaining));
-            self.session.tally.record_data(result.destination, json_data(result, remaining));
+            text.push_str(&format_verdict(&server_name, self.source, &self.wanted.selection, remaining));
+            self.session
+                .tally
+                .record_data(result.destination, json_data(result, remaining, self.wanted.deleting));
         }
 
         let all_match = are_all_compared && !self.session.tally.has_differences();
@@ -428,6 +460,9 @@ impl SyncRun<'_, '_> {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
+        for hint in source_repairs(self.session, self.source, remaining_plans, &Labels::default()) {
+            self.session.console.hint(&hint);
+        }
         self.warn_of_servers_left_behind(results);
         warn_of_unlisted(self.session, "Not synchronized");
         if all_match { Ok(()) } else { Err(Stop::Different) }
@@ -438,7 +473,7 @@ impl SyncRun<'_, '_> {
     fn warn_of_servers_left_behind(&mut self, results: &[TransferResult]) {
         let [source, destination] = self.scope[..] else { return };
         let route = CopyRoute { source, destination };
-        let command_for = |number| match &self.selection {
+        let command_for = |number| match &self.wanted.selection {
             Selection::Everything => format!("syncHSM {number}"),
             Selection::Users => format!("syncHSM {number} users"),
             Selection::Keys => format!("syncHSM {number} keys"),

@@ -28,7 +28,8 @@ pub(in crate::tools::cmu) fn warn_before_plan(
         .filter_map(|(handle, ..)| from.keys.get(*handle))
         .flat_map(|key| users_of(from, key))
         .collect();
-    for (_, name, _) in &plan.users {
+    // A namesake gets none of these keys.
+    for name in plan.users.iter().map(|(_, name, _)| name).chain(&plan.namesakes) {
         users.remove(name);
     }
     warn_of_other_credentials(session, from, to, users, "a key to copy");

@@ -14,6 +14,7 @@ use super::plan::Items;
 use super::ranges::format_ranges;
 use crate::tools::advice::{has_same_credentials, supersedes};
 use protocol::compare::{Fingerprint, KeyFingerprint, UserDetails, UserFingerprint};
+use protocol::direction::{Evidence, Fate};
 use protocol::key::KeyHandle;
 
 /// A user or a key that is not the same on all servers.
@@ -49,13 +50,21 @@ const COLLISION: &str = "different keys with one handle: the manual's recovery.m
 type State = Vec<Aspect>;
 
 /// Returns all differences: users first, then keys, each in order.
-pub(in crate::tools::cmu) fn find_differences(all: &[&Inventory]) -> Vec<Difference> {
+pub(in crate::tools::cmu) fn find_differences(all: &[&Inventory], evidence: &Evidence) -> Vec<Difference> {
     let mut differences = Vec::new();
     if all.iter().all(|inventory| inventory.shows_users()) {
         let names: BTreeSet<&Name> = all.iter().flat_map(|inventory| inventory.users.keys()).collect();
-        differences.extend(names.into_iter().filter_map(|name| user_difference(all, name)));
+        differences.extend(names.into_iter().filter_map(|name| user_difference(all, name, evidence)));
     }
+    visit_differing_keys(all, |handle, keys| differences.extend(key_difference(all, handle, keys, evidence)));
+    differences
+}
 
+/// Calls `visit` for each handle whose key is not the same everywhere, with each server's version of that key.
+pub(super) fn visit_differing_keys(
+    all: &[&Inventory],
+    mut visit: impl FnMut(KeyHandle, &[Option<&KeyFingerprint>]),
+) {
     let mut cursors: Vec<_> = all.iter().map(|inventory| inventory.keys.iter().peekable()).collect();
     let user_ids: Vec<UserIds> = all.iter().map(|inventory| UserIds::of(inventory, all)).collect();
     // Each server's version of the key with the current handle, or `None` where the key is missing.
@@ -65,13 +74,12 @@ pub(in crate::tools::cmu) fn find_differences(all: &[&Inventory]) -> Vec<Differe
         keys.clear();
         keys.extend(cursors.iter_mut().map(|keys| keys.next_if(|key| key.handle == handle)));
         if !is_same_everywhere(all, &user_ids, &keys) {
-            differences.extend(key_difference(all, handle, &keys));
+            visit(handle, &keys);
         }
     }
-    differences
 }
 
-fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
+fn user_difference(all: &[&Inventory], name: &Name, evidence: &Evidence) -> Option<Difference> {
     let users: Vec<Option<&UserFingerprint>> =
         all.iter().map(|inventory| inventory.users.get(name)).collect();
 
@@ -91,7 +99,10 @@ fn user_difference(all: &[&Inventory], name: &Name) -> Option<Difference> {
     let states = all.iter().zip(&users).map(|(inventory, user)| {
         let Some(user) = user else {
             let namesake = inventory.users.keys().find(|other| name.has_same_name(other));
-            return vec![missing_aspect(namesake)];
+            let holders = all.iter().filter(|holder| holder.users.contains_key(name));
+            let fates =
+                holders.map(|holder| evidence.user_fate(&name.account(), holder.number, inventory.number));
+            return missing_state(fates.min(), namesake);
         };
         let mut state = vec![present_aspect()];
         if let Some(details) = &user.details {
@@ -179,10 +190,16 @@ fn key_difference(
     all: &[&Inventory],
     handle: KeyHandle,
     keys: &[Option<&KeyFingerprint>],
+    evidence: &Evidence,
 ) -> Option<Difference> {
     let mut letters = Letters::default();
+    let holders =
+        || all.iter().zip(keys).filter_map(|(holder, key)| Some((holder.number, (*key)?.reference())));
     let states = all.iter().zip(keys).map(|(inventory, key)| match key {
-        None => vec![missing_aspect(None)],
+        None => missing_state(
+            holders().map(|(holder, key)| evidence.key_fate(key, holder, inventory.number)).min(),
+            None,
+        ),
         Some(key) => key_state(inventory, key, &mut letters),
     });
     let mut states: Vec<State> = states.collect();
@@ -232,10 +249,17 @@ fn present_aspect() -> Aspect {
     aspect("present", json!(true), "present".to_owned())
 }
 
-/// `namesake` is a user on the server who has the missing user's name, but another type.
-fn missing_aspect(namesake: Option<&Name>) -> Aspect {
-    let remark = namesake.map(|name| format!(", but there is {name}"));
-    aspect("present", json!(false), format!("missing{}", remark.unwrap_or_default()))
+/// Returns the state of a user or key that a server lacks. `fate` says whether that server has deleted every version
+/// that the others have. `namesake` is a user on the server who has the missing user's name, but another type.
+fn missing_state(fate: Option<Fate>, namesake: Option<&Name>) -> State {
+    let (text, field) = match fate {
+        Some(Fate::Deleted) => ("deleted", Some("deleted")),
+        Some(Fate::Unknown) => ("missing, perhaps deleted", Some("perhaps_deleted")),
+        Some(Fate::Alive) | None => ("missing", None),
+    };
+    let remark = namesake.map(|name| format!(", but there is {name}")).unwrap_or_default();
+    let cause = field.map(|field| aspect(field, json!(true), String::new()));
+    [aspect("present", json!(false), format!("{text}{remark}"))].into_iter().chain(cause).collect()
 }
 
 /// Groups the servers by state, where `states` has one element for each server of `all`. Returns `None` if all states
@@ -252,15 +276,10 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
         aspect.name == "comparable" || !existing.iter().all(has_same_value)
     };
 
-    for state in &mut states {
-        // The state of a missing user or key has no aspect besides `present`.
-        let is_present = state.len() > 1;
-        let mut shown: State = state.iter().filter(|aspect| is_shown(aspect)).cloned().collect();
-        if shown.is_empty() && is_present {
-            shown.push(present_aspect());
-        }
-        if is_present || !shown.is_empty() {
-            *state = shown;
+    for state in states.iter_mut().filter(|state| exists(&&**state)) {
+        state.retain(is_shown);
+        if state.is_empty() {
+            state.push(present_aspect());
         }
     }
 

@@ -6,11 +6,13 @@
 
 use std::collections::BTreeMap;
 
+use super::evidence::fetch_evidence;
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, ServerError};
 use protocol::Refusal;
 use protocol::compare::{KeyFingerprints, PrintKeys, PrintUsers};
+use protocol::direction::Evidence;
 use protocol::user::UserType;
 
 /// The contents of several servers.
@@ -21,6 +23,8 @@ pub(in crate::tools::cmu) struct Inventories {
     pub(in crate::tools::cmu) missing: Vec<(usize, NotCompared)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
     pub(in crate::tools::cmu) crypto_user: Option<Name>,
+    /// What the members of the servers' clusters remember of the users and keys that differ.
+    pub(in crate::tools::cmu) evidence: Evidence,
 }
 
 /// The reason why a server was not compared.
@@ -81,8 +85,16 @@ pub(in crate::tools::cmu) fn fetch_inventories(
         compared: found.into_values().collect(),
         missing: missing.into_iter().map(|(number, failure)| (number, failure.into())).collect(),
         crypto_user: None,
+        evidence: Evidence::default(),
     };
     limit_to_one_crypto_user(session, &mut inventories, source);
+    let (evidence, failures) = fetch_evidence(session, &inventories.compared)?;
+    inventories.evidence = evidence;
+    for (number, failure) in failures {
+        session.tally.failed(number, &failure);
+        inventories.compared.retain(|inventory| inventory.number != number);
+        inventories.missing.push((number, failure.into()));
+    }
     inventories.missing.sort_by_key(|(number, _)| *number);
     Ok(inventories)
 }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::ui::sanitize::shown;
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
+use protocol::direction::Account;
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
 
@@ -28,6 +29,10 @@ impl Name {
     /// Returns the name without the type, as a word for a message or a command line: `alice` for `alice(CU)`.
     pub(in crate::tools::cmu) fn word(&self) -> String {
         shown(&self.folded).into_owned()
+    }
+
+    pub(in crate::tools::cmu) fn account(&self) -> Account {
+        Account::new(self.user_type, &self.folded)
     }
 
     /// Returns the user as JSON.

@@ -1,13 +1,14 @@
 //! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of `syncKey` and `syncUser`.
 //!
-//! `gather` fetches each server's contents as an [`Inventory`]. `difference` finds how the inventories differ, and
-//! `brief` condenses that for a screen. `plan` lists the copies that would make one server match another, and `preview`
-//! describes those copies to the operator.
+//! `gather` fetches each server's contents as an [`Inventory`], and `evidence` the past of what differs. `difference`
+//! finds how the inventories differ, and `brief` condenses that for a screen. `plan` lists the copies and deletions that
+//! would make one server match another, and `preview` describes those to the operator.
 
 mod brief;
 mod consistency;
 mod copy_result;
 mod difference;
+mod evidence;
 mod gather;
 mod inventory;
 mod labels;
@@ -29,7 +30,10 @@ pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_c
 pub(super) use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
-pub(super) use plan::{CopyPlan, Items, Selection, SkipReason, Skipped, plan_copies};
+pub(super) use plan::{
+    CAN_LOG_IN, CopyPlan, Deleting, HeldBack, Items, Selection, SkipReason, Skipped, Wanted,
+    keep_clusters_whole, plan_all,
+};
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{RecentUsers, users_of_each};

@@ -5,8 +5,11 @@
 //! the source, because the clone may have got it in a drill.
 
 use super::difference::newest_credentials;
+use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
+use super::plan::CopyPlan;
 use crate::tools::advice::{has_same_credentials, supersedes};
+use protocol::direction::{Restoring, Route};
 
 /// A `syncUser` that brings newer credentials to one server.
 pub(in crate::tools::cmu) struct NewerCopy {
@@ -19,20 +22,31 @@ pub(in crate::tools::cmu) struct NewerCopy {
 /// Returns the copies that give all servers the newer credentials, in the order of the servers on which they run.
 /// `own_cluster` has the source's members.
 pub(in crate::tools::cmu) fn copies_of_newer_credentials(
-    all: &[Inventory],
+    Inventories { compared: all, evidence, .. }: &Inventories,
     source: &Inventory,
     own_cluster: &[usize],
+    plans: &[CopyPlan],
 ) -> Vec<NewerCopy> {
     let members: Vec<_> = all.iter().filter(|inventory| own_cluster.contains(&inventory.number)).collect();
     let mut copies = Vec::new();
     for name in source.users.keys() {
         let Some((from, newest)) = newest_credentials(&members, name) else { continue };
         let (Some(own), Some(user)) = (source.details(name), from.users.get(name)) else { continue };
-        if has_same_credentials(newest, own) {
+        // The newest credentials may be those of a deleted user, on a member that has missed the deletion.
+        let route = Route { source: from.number, destination: source.number };
+        if has_same_credentials(newest, own)
+            || evidence.plan_user(&name.account(), route, Restoring::Nothing).is_err()
+        {
             continue;
         }
-        // A server that lacks the user gets the source's credentials from the plan, which runs first.
-        for to in all.iter().filter(|to| supersedes(newest, to.details(name).unwrap_or(own))) {
+        // A server that lacks the user gets the source's credentials from the plan, which runs first, unless the user
+        // was deleted.
+        let is_held_back = |to: &Inventory| {
+            plans.iter().any(|plan| plan.destination == to.number && plan.holds_back_user(name))
+        };
+        for to in
+            all.iter().filter(|to| supersedes(newest, to.details(name).unwrap_or(own)) && !is_held_back(to))
+        {
             let line = format!("syncUser {} {}", user.id, to.number);
             copies.push(NewerCopy { name: name.clone(), from: from.number, line });
         }

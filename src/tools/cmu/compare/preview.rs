@@ -50,7 +50,8 @@ struct Preview<'a> {
 }
 
 impl Preview<'_> {
-    /// Returns the counts, and then a line for each kind of copy. Replacements come last, next to the prompt.
+    /// Returns the counts, and then a line for each kind of copy. Replacements and deletions come last, next to the
+    /// prompt.
     fn text(&self) -> String {
         let users = self.plan.users.iter().filter(|(.., on_conflict)| *on_conflict != OnConflict::Replace);
         let keys = self.plan.keys.iter().filter(|(_, on_conflict, _)| *on_conflict != OnConflict::Replace);
@@ -59,8 +60,10 @@ impl Preview<'_> {
             Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
         ];
         let replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
+        let deleted: usize = self.plan.deletions().map(|items| items.len()).sum();
+        let deleted = if deleted > 0 { format!(", {deleted} to delete") } else { String::new() };
         let mut text = format!(
-            "{} to add, {} to replace\n",
+            "{} to add, {} to replace{deleted}\n",
             added.iter().map(Items::len).sum::<usize>(),
             replaced.iter().map(|(_, items)| items.len()).sum::<usize>()
         );
@@ -69,6 +72,9 @@ impl Preview<'_> {
         }
         for (changes, items) in &replaced {
             text.push_str(&format!("  replace  {}: {changes}\n", self.labels.compact(items)));
+        }
+        for items in self.plan.deletions() {
+            text.push_str(&format!("  delete   {}\n", self.labels.text(&items)));
         }
         text
     }
@@ -97,7 +103,9 @@ impl Preview<'_> {
     fn replaced_keys(&self) -> impl Iterator<Item = (String, Items)> + use<> {
         let mut groups = BTreeMap::<String, Vec<KeyHandle>>::new();
         for (handle, ..) in &self.plan.keys {
-            if let Some((new, old)) = self.from.keys.get(*handle).zip(self.to.keys.get(*handle)) {
+            if let Some((new, old)) = self.from.keys.get(*handle).zip(self.to.keys.get(*handle))
+                && new.value == old.value
+            {
                 groups.entry(self.key_changes(old, new)).or_default().push(*handle);
             }
         }
@@ -106,7 +114,12 @@ impl Preview<'_> {
 
     fn key_changes(&self, old: &KeyFingerprint, new: &KeyFingerprint) -> String {
         let Self { from, to, labels, .. } = self;
-        let mut changes = key_user_changes(&key_users(to, old), &key_users(from, new));
+        let old_users = key_users(to, old);
+        let mut new_users = key_users(from, new);
+        let is_left_out =
+            |name: &String| self.plan.left_out(new.handle).iter().any(|right| right.user() == Some(name));
+        new_users.shared_with.retain(|name| old_users.shared_with.contains(name) || !is_left_out(name));
+        let mut changes = key_user_changes(&old_users, &new_users);
 
         // A key's marks are flags with which the HSM records that the key may protect other keys. They are shown as
         // part of the attributes.

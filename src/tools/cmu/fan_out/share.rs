@@ -49,13 +49,26 @@ impl Share {
     /// Returns the operation for one server. Names are resolved to IDs in `users`, that server's user list.
     pub(in crate::tools::cmu) fn operation(&self, users: &[UserRow]) -> ShareKey {
         let users = self.crypto_users().map(|user| user.id_in(users)).collect();
-        ShareKey { handle: self.handle, users, sharing: self.sharing }
+        ShareKey::new(self.handle, users, self.sharing)
     }
 
-    /// Like [`operation`](Self::operation), but leaves out the users whom that server lacks.
-    pub(in crate::tools::cmu) fn operation_among(&self, users: &[UserRow]) -> ShareKey {
-        let users = self.crypto_users().filter_map(|user| Some(user.find(users)?.id)).collect();
-        ShareKey { handle: self.handle, users, sharing: self.sharing }
+    /// Like [`operation`](Self::operation), but gives the users whom that server lacks by their `names`.
+    pub(in crate::tools::cmu) fn operation_with_absent(
+        &self,
+        users: &[UserRow],
+        names: &[String],
+    ) -> ShareKey {
+        let ids = self.ids_among(users);
+        let is_given = |name: &String| {
+            users.iter().any(|row| ids.contains(&row.id) && row.name.eq_ignore_ascii_case(name))
+        };
+        let absent = names.iter().filter(|name| !is_given(name)).cloned().collect();
+        ShareKey { handle: self.handle, users: ids, sharing: self.sharing, absent }
+    }
+
+    /// Returns the IDs of those of the command's users who are in one server's list.
+    fn ids_among(&self, users: &[UserRow]) -> Vec<UserId> {
+        self.crypto_users().filter_map(|user| Some(user.find(users)?.id)).collect()
     }
 
     /// Returns whether the servers in scope are known to share the key with none of the users, as is so if a server lacks
@@ -72,7 +85,7 @@ impl Share {
         };
         scope.iter().zip(keys).all(|(number, key)| {
             let Some(list) = lists.get(number) else { return may_skip };
-            let users = self.operation_among(list).users;
+            let users = self.ids_among(list);
             match key {
                 Ok(key) => !users.iter().any(|user| key.shared_with.contains(user)),
                 Err(error) => users.is_empty() || error == ServerError::Refused(Refusal::InvalidHandle),
@@ -103,17 +116,22 @@ impl Share {
 }
 
 impl CheckedShare {
-    /// Returns the servers that have listed none of the command's users. Fails if no server has one of the users.
-    pub(in crate::tools::cmu) fn servers_without_users(&self) -> Result<Vec<usize>, Stop> {
+    /// Returns the names of the command's users, in lower case. Fails if no server has one of the users.
+    pub(in crate::tools::cmu) fn names(&self) -> Result<Vec<String>, Stop> {
         let lists = &self.lists.0;
-        let is_unknown = |user: &UserRef| lists.iter().all(|(_, users)| user.find(users).is_none());
-        if let Some(user) = self.share.crypto_users().find(is_unknown).filter(|_| !lists.is_empty()) {
-            return Err(Stop::failed(format!(
-                "no server that responded has user {user}; listUsers shows the IDs"
-            )));
+        let mut names = Vec::new();
+        for user in self.share.crypto_users() {
+            match lists.iter().find_map(|(_, users)| user.find(users)) {
+                Some(row) => names.push(row.name.to_ascii_lowercase()),
+                None if lists.is_empty() => {}
+                None => {
+                    return Err(Stop::failed(format!(
+                        "no server that responded has user {user}; listUsers shows the IDs"
+                    )));
+                }
+            }
         }
-        let lacking = lists.iter().filter(|(_, users)| self.share.operation_among(users).users.is_empty());
-        Ok(lacking.map(|(number, _)| *number).collect())
+        Ok(names)
     }
 
     /// Returns whether it is unknown whom one of the IDs means on server `number`. That is so if the server's users

@@ -17,7 +17,6 @@ use protocol::masked::{InsertOutcome, MaskedObject, Rows};
 use protocol::mutual_tls::{MutualTls, TrustAnchor};
 use protocol::quorum::{Service, Token, TokenInfo, TokenRow};
 use protocol::random::RandomBytes;
-use protocol::right::Right;
 use protocol::search::KeyRef;
 use protocol::second_factor::Digest;
 use protocol::session::Ticket;
@@ -79,6 +78,10 @@ impl Data for Vec<protocol::user::NeedingKey> {}
 impl Data for UserFingerprints {}
 impl Data for KeyFingerprints {}
 impl Data for protocol::key_summary::KeySummaries {}
+impl Data for protocol::direction::Past {}
+impl Data for protocol::masked::LeftOut {}
+impl Data for protocol::mirror::DeletionProof {}
+impl Data for Rows<()> {}
 impl Data for Rows<MaskedObject> {}
 impl Data for Rows<InsertOutcome<KeyHandle>> {}
 
@@ -254,12 +257,6 @@ impl Data for MutualTls {
 impl Data for u8 {
     fn data(&self) -> Value {
         json!({ "m": self })
-    }
-}
-
-impl Data for Vec<Right> {
-    fn data(&self) -> Value {
-        json!({ "rights": Vec::from_iter(self.iter().map(ToString::to_string)) })
     }
 }
 

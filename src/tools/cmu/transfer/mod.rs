@@ -1,8 +1,9 @@
 //! Copies users and keys between servers.
 //!
 //! This file makes the copies for `syncHSM`, which has a [`CopyPlan`] for each destination: users first, then their
-//! keys. [`route`] copies one object, for `syncKey` and `syncUser`.
+//! keys. `deleting` makes the plan's deletions. [`route`] copies one object, for `syncKey` and `syncUser`.
 
+mod deleting;
 mod progress;
 pub(super) mod route;
 pub(super) mod summary;
@@ -14,10 +15,12 @@ use crate::tools::Permit;
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
+use protocol::direction::Planned;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::user::UserId;
 
+use deleting::{Deleter, Deletions};
 pub(super) use progress::TransferProgress;
 
 /// The result of the copies to one server.
@@ -38,6 +41,8 @@ pub(super) struct TransferResult {
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
     /// The failure that ended copying to this server, if any.
     pub(super) lost: Option<ServerError>,
+    /// The result of the deletions, if the plan has any.
+    deletions: Option<Deletions>,
 }
 
 /// The numbers of users and of keys.
@@ -76,6 +81,7 @@ impl TransferResult {
                 .map(|(handle, reason)| (handle, describe_copy_error(&reason)))
                 .collect(),
             lost: users.lost.or(keys.lost),
+            deletions: None,
         }
     }
 
@@ -93,21 +99,23 @@ impl TransferResult {
 }
 
 /// Executes the plans. Returns the result of each plan, and the source's failure if that ended the copying early.
+/// `clusters` has the numbers of the servers, grouped by cluster.
 pub(super) async fn execute_plans(
     _: Permit,
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],
+    clusters: &[Vec<usize>],
     progress: &TransferProgress,
     interrupt: &Interrupt,
 ) -> Result<(Vec<TransferResult>, Option<ServerError>), PrepareError> {
     let control =
         Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|count| progress.add(count) };
+    let mut deleter = Deleter::new(plans, &control);
+    deleter.delete_keys(cluster).await?;
+
     let mut users: Vec<_> = plans.iter().map(user_copies).collect();
-    let ids: BTreeSet<UserId> = users.iter().flat_map(|copies| copies.wanted.keys().copied()).collect();
-    // A request can copy only one user, so each user is a batch of their own.
-    let one_by_one = ids.into_iter().map(|id| vec![id]).collect();
-    let mut source_failure = copy::<User>(cluster, source, &mut users, one_by_one, &control).await?;
+    let mut source_failure = copy_users(cluster, source, &mut users, &control).await?;
 
     // A destination that was lost while the users were copied gets no keys.
     let mut keys: Vec<_> = plans.iter().map(key_copies).collect();
@@ -115,27 +123,73 @@ pub(super) async fn execute_plans(
         keys.lost.clone_from(&users.lost);
     }
     if source_failure.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
-        let sizes = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, _, size)| (*handle, *size));
-        let batches = batches(sizes.collect::<BTreeMap<_, _>>());
-        source_failure = copy::<Keys>(cluster, source, &mut keys, batches, &control).await?;
+        source_failure =
+            copy::<Keys>(cluster, source, &mut keys, batches(key_sizes(plans)), &control).await?;
     }
 
-    let results = plans
-        .iter()
-        .zip(users)
-        .zip(keys)
-        .map(|((plan, users), keys)| TransferResult::from_results(plan, users, keys));
+    // Users go last, because the copies may give a key's quorum the users who replace them.
+    let mut deletions = deleter.delete_users(cluster, clusters).await?;
+    let results = plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| TransferResult {
+        deletions: deletions.remove(&plan.destination),
+        ..TransferResult::from_results(plan, users, keys)
+    });
     Ok((results.collect(), source_failure))
+}
+
+/// Copies the plans' [equal users](CopyPlan::equal_users). A failure is not reported, because the servers do not differ
+/// in these users, and the next run tries again.
+pub(super) async fn copy_equal_users(
+    _: Permit,
+    cluster: &mut Cluster,
+    source: usize,
+    plans: &[CopyPlan],
+    interrupt: &Interrupt,
+) -> Result<(), PrepareError> {
+    let destination = |plan: &CopyPlan| {
+        let wanted = plan.equal_users.keys().map(|id| (*id, OnConflict::Compare));
+        Destination {
+            planned: plan.equal_users.clone(),
+            ..Destination::new(plan.destination, wanted.collect())
+        }
+    };
+    let mut users: Vec<_> = plans.iter().map(destination).collect();
+    let control = Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|_| {} };
+    copy_users(cluster, source, &mut users, &control).await.map(drop)
+}
+
+/// Returns the source's failure, if that has ended the copying.
+async fn copy_users(
+    cluster: &mut Cluster,
+    source: usize,
+    users: &mut [Destination<UserId>],
+    control: &Control<'_>,
+) -> Result<Option<ServerError>, PrepareError> {
+    let ids: BTreeSet<UserId> = users.iter().flat_map(|copies| copies.wanted.keys().copied()).collect();
+    // A request can copy only one user, so each user is a batch of their own.
+    copy::<User>(cluster, source, users, ids.into_iter().map(|id| vec![id]).collect(), control).await
+}
+
+/// Returns the most bytes that each key takes in a request, with its terms.
+fn key_sizes(plans: &[CopyPlan]) -> BTreeMap<KeyHandle, u32> {
+    let mut sizes = BTreeMap::new();
+    for plan in plans {
+        for (handle, _, size) in &plan.keys {
+            let terms = plan.key_terms.get(handle).map_or(0, Planned::size);
+            let size = size.saturating_add(u32::try_from(terms).unwrap_or(u32::MAX));
+            sizes.entry(*handle).and_modify(|known: &mut u32| *known = size.max(*known)).or_insert(size);
+        }
+    }
+    sizes
 }
 
 fn user_copies(plan: &CopyPlan) -> Destination<UserId> {
     let wanted = plan.users.iter().map(|(id, _, on_conflict)| (*id, *on_conflict));
-    Destination::new(plan.destination, wanted.collect())
+    Destination { planned: plan.user_terms.clone(), ..Destination::new(plan.destination, wanted.collect()) }
 }
 
 fn key_copies(plan: &CopyPlan) -> Destination<KeyHandle> {
     let wanted = plan.keys.iter().map(|(handle, on_conflict, _)| (*handle, *on_conflict));
-    Destination::new(plan.destination, wanted.collect())
+    Destination { planned: plan.key_terms.clone(), ..Destination::new(plan.destination, wanted.collect()) }
 }
 
 fn describe_copy_error(reason: &CopyError) -> String {

@@ -183,7 +183,9 @@ impl CopyRoute {
         object: &MaskedObject,
         on_conflict: OnConflict,
     ) -> ServerResult<InsertOutcome<K::Id>> {
-        let Some(insert) = K::insert(vec![KeyCopy { object: object.clone(), existing: on_conflict }]) else {
+        let Some(insert) =
+            K::insert(vec![KeyCopy { object: object.clone(), existing: on_conflict, planned: None }])
+        else {
             return not_sent();
         };
         let responses = session.execute_change(permit, &[self.destination], &prepare_request(insert)?);

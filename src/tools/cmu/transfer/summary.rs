@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{ObjectCounts, TransferResult};
+use super::{Deletions, ObjectCounts, TransferResult};
 use crate::tools::cmu::Session;
-use crate::tools::cmu::compare::{CopyPlan, Items, Name, Selection, SkipReason, Skipped};
+use crate::tools::cmu::compare::{CopyPlan, Deleting, Items, Name, Selection, SkipReason, Skipped};
 use crate::ui::plural::counted;
+use protocol::key::KeyHandle;
 
-/// Prints what will and will not be copied to each server.
+/// Prints what will and will not be copied to each server, and deleted there.
 pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[CopyPlan]) {
     let mut text = String::new();
     for plan in plans {
         let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
         let counts = ObjectCounts { users: plan.users.len(), keys: plan.keys.len() };
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
-        let items = match (plan.is_empty(), plan.keys.is_empty()) {
+        let items = match (!plan.has_copies(), plan.keys.is_empty()) {
             (true, _) => "nothing to copy".to_owned(),
             (false, true) => format!("{} to copy", format_counts(counts)),
             (false, false) => {
@@ -24,8 +25,12 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
             }
         };
         text.push_str(&format!("{server_name}: {items}\n"));
+        for items in plan.deletions() {
+            text.push_str(&format!("{server_name}: to delete: {}\n", items.text()));
+        }
         for Skipped { items, reason } in &plan.skipped {
-            text.push_str(&format!("{server_name}: not copied: {}: {reason}\n", items.text()));
+            let verb = if matches!(reason, SkipReason::NotDeleted(_)) { "deleted" } else { "copied" };
+            text.push_str(&format!("{server_name}: not {verb}: {}: {reason}\n", items.text()));
         }
     }
     session.console.print(&text);
@@ -39,20 +44,10 @@ fn format_counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
 pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
     let mut text = format!("{server_name}: {} copied\n", format_counts(result.copied));
-
-    let mut failed_by_reason: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
-    for (name, reason) in &result.failed_users {
-        let (users, _) = failed_by_reason.entry(reason).or_default();
-        users.push(name.clone());
-    }
-    for (handle, reason) in &result.failed_keys {
-        let (_, keys) = failed_by_reason.entry(reason).or_default();
-        keys.push(*handle);
-    }
-    for (reason, (users, keys)) in failed_by_reason {
-        for items in [Items::Users(users), Items::Keys(keys)].into_iter().filter(|items| items.len() > 0) {
-            text.push_str(&format!("{server_name}: failed: {}: {reason}\n", items.text()));
-        }
+    text += &failure_lines(&format!("{server_name}: failed"), &result.failed_users, &result.failed_keys);
+    if let Some(Deletions { deleted, failed_users, failed_keys }) = &result.deletions {
+        text += &format!("{server_name}: {} deleted\n", format_counts(*deleted));
+        text += &failure_lines(&format!("{server_name}: not deleted"), failed_users, failed_keys);
     }
 
     if let Some(failure) = &result.lost {
@@ -60,6 +55,24 @@ pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &Tra
     }
     if result.unfinished() > 0 {
         text.push_str(&format!("{server_name}: {} not copied or in doubt\n", result.unfinished()));
+    }
+    text
+}
+
+/// Formats a line for the users, and one for the keys, that have failed for each reason.
+fn failure_lines(prefix: &str, users: &[(Name, String)], keys: &[(KeyHandle, String)]) -> String {
+    let mut by_reason: BTreeMap<&str, (Vec<Name>, Vec<_>)> = BTreeMap::new();
+    for (name, reason) in users {
+        by_reason.entry(reason).or_default().0.push(name.clone());
+    }
+    for (handle, reason) in keys {
+        by_reason.entry(reason).or_default().1.push(*handle);
+    }
+    let mut text = String::new();
+    for (reason, (users, keys)) in by_reason {
+        for items in [Items::Users(users), Items::Keys(keys)].into_iter().filter(|items| items.len() > 0) {
+            text.push_str(&format!("{prefix}: {}: {reason}\n", items.text()));
+        }
     }
     text
 }
@@ -84,23 +97,25 @@ pub(in crate::tools::cmu) fn format_verdict(
             format!("Compared: {server_name} has the {items} of server {source}\n")
         }
         Some(remaining) => {
-            // What only the destination has is no difference here, because `syncHSM` deletes nothing.
-            let conflicts =
-                remaining.skipped.iter().filter(|skipped| skipped.reason != SkipReason::OnlyOnDestination);
-            let conflicts: usize = conflicts.map(|skipped| skipped.items.len()).sum();
-            let count = remaining.users.len().saturating_add(remaining.keys.len()).saturating_add(conflicts);
+            let count = remaining.difference_count();
             format!("Compared: {server_name} differs from server {source} in {count} of the {items}\n")
         }
     }
 }
 
 /// Returns a destination's `data` for `--output json`. `remaining` is as for [`format_verdict`].
-pub(in crate::tools::cmu) fn json_data(result: &TransferResult, remaining: Option<&CopyPlan>) -> Value {
-    let users = result.failed_users.iter().map(|(name, reason)| name.row(reason));
-    let keys =
-        result.failed_keys.iter().map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));
+pub(in crate::tools::cmu) fn json_data(
+    result: &TransferResult,
+    remaining: Option<&CopyPlan>,
+    deleting: Deleting,
+) -> Value {
+    let deletions = || result.deletions.iter();
+    let users = result.failed_users.iter().chain(deletions().flat_map(|it| &it.failed_users));
+    let users = users.map(|(name, reason)| name.row(reason));
+    let keys = result.failed_keys.iter().chain(deletions().flat_map(|it| &it.failed_keys));
+    let keys = keys.map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));
     let skipped = remaining.map(|remaining| remaining.skipped.as_slice()).unwrap_or_default();
-    json!({
+    let mut data = json!({
         "copied_users": result.copied.users,
         "copied_keys": result.copied.keys,
         "equal": result.equal,
@@ -108,5 +123,13 @@ pub(in crate::tools::cmu) fn json_data(result: &TransferResult, remaining: Optio
         "failed": users.chain(keys).collect::<Vec<_>>(),
         "left": skipped.iter().flat_map(Skipped::rows).collect::<Vec<_>>(),
         "alike": remaining.is_some_and(CopyPlan::is_fulfilled),
-    })
+    });
+    if let (Deleting::AsSource, Some(fields)) = (deleting, data.as_object_mut()) {
+        let deleted = result.deletions.as_ref().map(|it| it.deleted).unwrap_or_default();
+        fields.extend([
+            ("deleted_users".to_owned(), deleted.users.into()),
+            ("deleted_keys".to_owned(), deleted.keys.into()),
+        ]);
+    }
+    data
 }

@@ -3,6 +3,7 @@
 //! The file holds a masked object: a key with its attributes, encrypted so that only HSMs of the same clone family can
 //! read it. That family is a cluster and its clones.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::tools::grammar::{Argument, Kind, Permission};
@@ -11,11 +12,14 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::tools::kmu::{Action, Command, Intent, Session};
 use crate::tools::outcome::{Effect, Origin};
-use client::dispatch::{logged_in_first, send_to_first};
+use client::dispatch::logged_in_first;
 use client::keys::Placement;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
-use protocol::masked::{HandleChoice, InsertKey, InsertOutcome, ListLeftOut, MaskedObject, OnConflict};
+use protocol::masked::{
+    HandleChoice, InsertKey, InsertOutcome, LeftOut, ListLeftOut, MaskedObject, OnConflict,
+};
+use protocol::right::Right;
 
 pub(super) static COMMAND: Command = Command {
     name: "insertMaskedObject",
@@ -24,7 +28,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Inserts a masked object",
     description: "\
 Inserts a masked key from this clone family as a separate key with a new handle. The new key gets no share or
-permission that has since been withdrawn from its original, and no share of a deleted or missing user.",
+permission that has since been withdrawn from its original or from an earlier insertion, and no share of a deleted or
+missing user.",
     example: "insertMaskedObject -f maskedObj",
     permission: Some(Permission::of::<InsertKey>()),
     build: |args| {
@@ -53,16 +58,12 @@ impl Action for InsertMaskedObject {
         };
         // The key is copied to all HSMs, and is deleted again if it reaches fewer than the minimum.
         let reach = Placement::AllHsms(self.minimum.on(session));
-        let insert = InsertKey {
-            object: object.clone(),
-            place: HandleChoice::NewHandle,
-            existing: OnConflict::Compare,
-        };
         let candidates = logged_in_first(&session.cluster);
+        let (withdrawn, left_out) = left_out(session, &candidates, &object);
+        let insert =
+            InsertKey { object, place: HandleChoice::NewHandle(withdrawn), existing: OnConflict::Compare };
         let conditions = Conditions { reach, attested: None };
         let report = KeyReport { call: "InsertMaskedObject", details };
-        // The list is read first, because the key's quorum may need the users that it names.
-        let left_out = left_out(session, &candidates, object);
         let output = create(session, &candidates, insert, new_handle, &conditions, report);
         let is_created = session.result.effects.iter().any(|effect| matches!(effect, Effect::KeyCreated(_)));
         match (&session.refused, left_out) {
@@ -84,15 +85,23 @@ impl Action for InsertMaskedObject {
     }
 }
 
-/// Names the rights that the first of these nodes to respond would not give to the new key, if there are any.
-fn left_out(session: &mut Session<'_>, nodes: &[usize], object: MaskedObject) -> Option<String> {
-    let list = ListLeftOut { object };
-    let (_, rights) = session
-        .watched(async |cluster| {
-            cluster.uncounted(async |cluster| send_to_first(cluster, nodes, list).await).await
-        })
-        .ok()?;
-    (!rights.is_empty()).then(|| Vec::from_iter(rights.iter().map(ToString::to_string)).join(", "))
+/// Returns the rights that any of these nodes knows to be withdrawn, because a withdrawal may not have replicated yet.
+/// Also names all rights that the new key will lack, if there are any. The first node to respond creates the key, so it
+/// decides which users are missing.
+fn left_out(
+    session: &mut Session<'_>,
+    nodes: &[usize],
+    object: &MaskedObject,
+) -> (Vec<Right>, Option<String>) {
+    let list = ListLeftOut { object: object.clone() };
+    let responses = session
+        .watched(async |cluster| cluster.uncounted(async |cluster| cluster.read(nodes, list).await).await);
+    let lists: Vec<LeftOut> = responses.into_iter().flatten().flatten().collect();
+    let withdrawn: BTreeSet<_> = lists.iter().flat_map(|list| &list.withdrawn).collect();
+    let missing = lists.iter().take(1).flat_map(|list| &list.missing);
+    let all: BTreeSet<_> = withdrawn.iter().copied().chain(missing).collect();
+    let names = (!all.is_empty()).then(|| Vec::from_iter(all.iter().map(ToString::to_string)).join(", "));
+    (withdrawn.into_iter().cloned().collect(), names)
 }
 
 fn new_handle(inserted: &InsertOutcome<KeyHandle>) -> Vec<KeyHandle> {

@@ -1,18 +1,45 @@
-//! Plans the copies that make one server match another, and lists what needs manual repair.
+//! Plans the copies and deletions that make one server match another, and lists what needs manual repair.
 //!
-//! `syncHSM` carries out such a plan, and `compareHSM` prints it as command lines. A plan never deletes anything.
+//! `syncHSM` carries out such a plan, and `compareHSM` prints it as command lines. A plan only goes forwards: it gives
+//! back nothing that was deleted or withdrawn, and deletes only what the source's cluster has deleted.
+//! [`protocol::direction`] decides which is which. `copies` and `deletions` add what else can stand in the way.
+
+mod copies;
+mod deletions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde_json::{Value, json};
 
+use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
-use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
-use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint};
-use protocol::key::{KeyHandle, MAX_KEYS};
+use crate::tools::cmu::Session;
+use protocol::direction::{Evidence, Fate, Objection, Planned, Restoring, Route};
+use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
-use protocol::user::{MAX_USERS, UserId, UserType};
+use protocol::mirror::RepeatUserDeletion;
+use protocol::right::Right;
+use protocol::search::KeyRef;
+use protocol::user::UserId;
+
+pub(in crate::tools::cmu) use deletions::{CAN_LOG_IN, keep_clusters_whole};
+
+/// What the operator wants a plan to do.
+#[derive(Clone, Debug)]
+pub(in crate::tools::cmu) struct Wanted {
+    pub(in crate::tools::cmu) selection: Selection,
+    pub(in crate::tools::cmu) restoring: Restoring,
+    pub(in crate::tools::cmu) deleting: Deleting,
+}
+
+/// Whether a plan deletes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::tools::cmu) enum Deleting {
+    Nothing,
+    /// The destination loses what the source's cluster has deleted.
+    AsSource,
+}
 
 /// The part of a server's contents to copy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +51,7 @@ pub(in crate::tools::cmu) enum Selection {
     KeysOf(Name),
 }
 
-/// The copies that make one server match the source.
+/// The copies and deletions that make one server match the source.
 #[derive(Default)]
 pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) destination: usize,
@@ -33,6 +60,16 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) users: Vec<(UserId, Name, OnConflict)>,
     /// The keys to copy in handle order, each with an upper bound on its size in bytes.
     pub(in crate::tools::cmu) keys: Vec<(KeyHandle, OnConflict, u32)>,
+    /// What the copy of each user, and of each key, may give back.
+    pub(in crate::tools::cmu) user_terms: BTreeMap<UserId, Planned>,
+    pub(in crate::tools::cmu) key_terms: BTreeMap<KeyHandle, Planned>,
+    /// The users whom the destination has too, and whose copy only passes on their life. They are no difference.
+    pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
+    /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
+    pub(in crate::tools::cmu) namesakes: BTreeSet<Name>,
+    /// The keys to delete in handle order, each with the server that can prove its deletion.
+    pub(in crate::tools::cmu) deleted_keys: Vec<(KeyRef, usize)>,
+    pub(in crate::tools::cmu) deleted_users: BTreeMap<Name, RepeatUserDeletion>,
     pub(in crate::tools::cmu) skipped: Vec<Skipped>,
 }
 
@@ -46,18 +83,62 @@ pub(in crate::tools::cmu) struct Skipped {
 /// The reason why a plan skips an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::tools::cmu) enum SkipReason {
-    /// Only the destination has the object, and a plan never deletes anything.
+    /// Only the destination has the object.
     OnlyOnDestination,
+    /// The source's cluster has deleted the object, but the plan is not to delete anything.
+    DeletedOnSource,
+    /// The copy would undo a deletion or a withdrawal.
+    HeldBack(HeldBack),
     /// The object cannot be copied safely, so the servers remain different.
     Conflict(String),
+    /// The plan is to delete what the source's cluster has deleted, but cannot delete this object.
+    NotDeleted(String),
+}
+
+/// A deletion or withdrawal that keeps a plan from copying an object, or one right of a key.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::tools::cmu) struct HeldBack {
+    pub(in crate::tools::cmu) right: Option<Right>,
+    pub(in crate::tools::cmu) objection: Objection,
+    /// Whether the objection comes from the source's own cluster, so that it is the source that is behind.
+    pub(in crate::tools::cmu) is_source_behind: bool,
+}
+
+impl SkipReason {
+    /// Returns whether the destination still differs from the source in what the plan is meant to change.
+    pub(in crate::tools::cmu) fn is_difference(&self) -> bool {
+        match self {
+            Self::OnlyOnDestination | Self::DeletedOnSource => false,
+            Self::HeldBack(_) | Self::Conflict(_) | Self::NotDeleted(_) => true,
+        }
+    }
 }
 
 impl fmt::Display for SkipReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OnlyOnDestination => f.write_str("only on the destination, and not deleted"),
-            Self::Conflict(reason) => f.write_str(reason),
+            Self::DeletedOnSource => f.write_str("deleted on the source, and here only by syncHSM -delete"),
+            Self::HeldBack(held_back) => held_back.fmt(f),
+            Self::Conflict(reason) | Self::NotDeleted(reason) => f.write_str(reason),
         }
+    }
+}
+
+impl fmt::Display for HeldBack {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Objection { fate, witness } = self.objection;
+        let is_certain = fate == Fate::Deleted;
+        let doubt = if is_certain { "" } else { "perhaps " };
+        match &self.right {
+            None => write!(f, "{doubt}deleted on server {witness}")?,
+            Some(right) => write!(f, "{right} was {doubt}withdrawn on server {witness}")?,
+        }
+        f.write_str(if self.is_source_behind && is_certain {
+            ", which the source has missed"
+        } else {
+            "; only syncHSM -restore gives it back"
+        })
     }
 }
 
@@ -68,29 +149,54 @@ pub(in crate::tools::cmu) enum Items {
     Keys(Vec<KeyHandle>),
 }
 
-/// Plans the copies from `source` to `destination`. `login` is this console's user on the destination.
-pub(in crate::tools::cmu) fn plan_copies(
+/// Returns a plan for each compared server other than the source.
+pub(in crate::tools::cmu) fn plan_all(
+    session: &mut Session<'_>,
+    inventories: &Inventories,
     source: &Inventory,
-    destination: &Inventory,
-    selection: &Selection,
+    wanted: &Wanted,
+) -> Vec<CopyPlan> {
+    let destinations = inventories.compared.iter().filter(|inventory| inventory.number != source.number);
+    let plan = |destination: &Inventory| {
+        let login = session.server(destination.number).and_then(|server| server.login());
+        let login = login.map(|who| Name::new(who.user_type, &who.name));
+        plan([source, destination], &inventories.evidence, wanted, login.as_ref())
+    };
+    let mut plans: Vec<_> = destinations.map(plan).collect();
+    keep_clusters_whole(session, inventories, source.number, &mut plans);
+    plans
+}
+
+/// Plans what makes the destination match the source. `login` is this console's user on the destination.
+fn plan(
+    [source, destination]: [&Inventory; 2],
+    evidence: &Evidence,
+    wanted: &Wanted,
     login: Option<&Name>,
 ) -> CopyPlan {
     let mut planner = Planner {
         source,
         destination,
+        route: Route { source: source.number, destination: destination.number },
+        evidence,
+        wanted,
         login,
         plan: CopyPlan { destination: destination.number, ..CopyPlan::default() },
         skipped_users: BTreeMap::new(),
         skipped_keys: BTreeMap::new(),
     };
-    let can_compare_users = source.shows_users() && destination.shows_users();
-    if can_compare_users && matches!(selection, Selection::Everything | Selection::Users) {
+    let has_users = source.shows_users()
+        && destination.shows_users()
+        && matches!(wanted.selection, Selection::Everything | Selection::Users);
+
+    // This is also the order of execution. Deleted keys make room, and a user can go only after her keys.
+    let obsolete_keys = planner.plan_key_deletions();
+    if has_users {
         planner.plan_users();
     }
-    match selection {
-        Selection::Everything | Selection::Keys => planner.plan_keys(|_| true),
-        Selection::KeysOf(owner) => planner.plan_keys(|name| name == owner),
-        Selection::Users => {}
+    planner.plan_keys();
+    if has_users {
+        planner.plan_user_deletions(&obsolete_keys);
     }
     planner.finish()
 }
@@ -99,170 +205,26 @@ pub(in crate::tools::cmu) fn plan_copies(
 struct Planner<'a> {
     source: &'a Inventory,
     destination: &'a Inventory,
+    route: Route,
+    evidence: &'a Evidence,
+    wanted: &'a Wanted,
     login: Option<&'a Name>,
     plan: CopyPlan,
     skipped_users: BTreeMap<SkipReason, Vec<Name>>,
     skipped_keys: BTreeMap<SkipReason, Vec<KeyHandle>>,
 }
 
+impl Selection {
+    fn has_keys_of(&self, owner: &Name) -> bool {
+        match self {
+            Self::Everything | Self::Keys => true,
+            Self::KeysOf(selected) => selected == owner,
+            Self::Users => false,
+        }
+    }
+}
+
 impl Planner<'_> {
-    fn plan_users(&mut self) {
-        let source = self.source;
-        let destination = self.destination;
-        let mut user_count = destination.user_count();
-
-        for (name, user) in &source.users {
-            let on_destination = destination.users.get(name);
-            match self.user_action(name, user, on_destination) {
-                Ok(None) => {}
-                Ok(Some(OnConflict::Compare)) if user_count >= MAX_USERS => {
-                    self.skip_user(
-                        name,
-                        SkipReason::Conflict("the server has no capacity for more users".to_owned()),
-                    );
-                }
-                Ok(Some(on_conflict)) => {
-                    user_count = user_count.saturating_add(usize::from(on_destination.is_none()));
-                    self.plan.users.push((user.id, name.clone(), on_conflict));
-                }
-                Err(reason) => self.skip_user(name, SkipReason::Conflict(reason)),
-            }
-        }
-
-        let extra = destination.users.keys().filter(|name| !source.users.contains_key(name));
-        for name in extra {
-            self.skip_user(name, SkipReason::OnlyOnDestination);
-        }
-    }
-
-    /// Decides how to copy the source's `user`, given the destination's user of the same name and type. Returns `None`
-    /// if no copy is needed, and the reason as an error if the user must not be copied.
-    fn user_action(
-        &self,
-        name: &Name,
-        user: &UserFingerprint,
-        on_destination: Option<&UserFingerprint>,
-    ) -> Result<Option<OnConflict>, String> {
-        let Some(source_details) = &user.details else { return Ok(None) };
-
-        if let Some(destination_details) = on_destination.and_then(|user| user.details.as_ref()) {
-            if stays_locked(source_details, destination_details) {
-                return Err("locked on the destination: unlock with changePswd".to_owned());
-            }
-            if has_same_credentials(source_details, destination_details) {
-                return Ok(None);
-            }
-            // The source has missed a change, perhaps of a password that has leaked.
-            if has_newer_credentials(destination_details, source_details) {
-                return Err("the destination has newer credentials, which only syncUser replaces".to_owned());
-            }
-        }
-        if self.is_registered_key_taken(name, source_details) {
-            return Err("another user on the destination has the same registered key".to_owned());
-        }
-
-        match on_destination {
-            // An HSM refuses to replace a user who is logged in.
-            Some(_) if self.login == Some(name) => {
-                Err("this console is logged in to the destination as this user: log in as another CO"
-                    .to_owned())
-            }
-            Some(_) => Ok(Some(OnConflict::Replace)),
-            None => Ok(Some(OnConflict::Compare)),
-        }
-    }
-
-    /// Returns whether the destination would refuse a user because another user there has registered the same public
-    /// key, for approvals or as a second factor. One person may have a CO's account and a CU's account with the same
-    /// key, so CUs are compared only with CUs, and all other users with each other.
-    fn is_registered_key_taken(&self, name: &Name, details: &UserDetails) -> bool {
-        if details.quorum_key.is_none() {
-            return false;
-        }
-        let is_cu = |name: &Name| name.user_type == UserType::Cu;
-        self.destination.users.iter().any(|(other_name, other)| {
-            let has_same_key =
-                other.details.as_ref().is_some_and(|other| other.quorum_key == details.quorum_key);
-            has_same_key && other_name != name && is_cu(other_name) == is_cu(name)
-        })
-    }
-
-    /// Plans the copies of the keys whose owner `is_selected` accepts.
-    fn plan_keys(&mut self, is_selected: impl Fn(&Name) -> bool) {
-        let source = self.source;
-        let destination = self.destination;
-        let destination_keys: BTreeMap<KeyHandle, &KeyFingerprint> =
-            destination.keys.iter().map(|key| (key.handle, key)).collect();
-        let source_handles: BTreeSet<KeyHandle> = source.keys.iter().map(|key| key.handle).collect();
-        let mut available_users: BTreeSet<&Name> = destination.users.keys().collect();
-        let planned = self.plan.users.iter().map(|(_, name, _)| name.clone()).collect::<Vec<_>>();
-        available_users.extend(planned.iter());
-        let mut key_count = destination.keys.len();
-
-        for key in source.keys.iter().filter(|key| source.owner(key).is_some_and(&is_selected)) {
-            match self.key_action(key, destination_keys.get(&key.handle).copied(), &available_users) {
-                Ok(None) => {}
-                Ok(Some(OnConflict::Compare)) if key_count >= MAX_KEYS => {
-                    self.skip_key(
-                        key.handle,
-                        SkipReason::Conflict("the server has no capacity for more keys".to_owned()),
-                    );
-                }
-                Ok(Some(on_conflict)) => {
-                    key_count = key_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
-                    self.plan.keys.push((key.handle, on_conflict, key.size));
-                }
-                Err(reason) => self.skip_key(key.handle, SkipReason::Conflict(reason)),
-            }
-        }
-
-        for key in destination.keys.iter().filter(|key| destination.owner(key).is_some_and(&is_selected)) {
-            if !source_handles.contains(&key.handle) {
-                self.skip_key(key.handle, SkipReason::OnlyOnDestination);
-            }
-        }
-    }
-
-    /// Like [`user_action`](Self::user_action), for a key. `available_users` are the users that the destination will
-    /// have after the plan's users have been copied.
-    fn key_action(
-        &self,
-        key: &KeyFingerprint,
-        on_destination: Option<&KeyFingerprint>,
-        available_users: &BTreeSet<&Name>,
-    ) -> Result<Option<OnConflict>, String> {
-        let source = self.source;
-        let destination = self.destination;
-        let owner = source.owner(key);
-
-        if let Some(on_destination) = on_destination {
-            if on_destination.value != key.value {
-                return Err("another key has this handle on the destination: repair it manually".to_owned());
-            }
-            let is_equal = (on_destination.attributes, on_destination.m_value, on_destination.approved)
-                == (key.attributes, key.m_value, key.approved)
-                && destination.owner(on_destination) == owner
-                && destination.shared_with(on_destination) == source.shared_with(key);
-            if is_equal {
-                return Ok(None);
-            }
-            // A key with an M value above 1 is changed only with a quorum's approval, and the HSM counts those changes.
-            // It refuses a copy with a lower count, because that copy would undo an approved change.
-            if on_destination.m_value > 1 && key.approved_changes() < on_destination.approved_changes() {
-                return Err("the destination's copy has an approved change that the source lacks".to_owned());
-            }
-        }
-
-        let users = owner.into_iter().chain(source.shared_with(key));
-        let absent: BTreeSet<String> =
-            users.filter(|name| !available_users.contains(name)).map(ToString::to_string).collect();
-        if !absent.is_empty() {
-            let absent = absent.into_iter().collect::<Vec<_>>().join(", ");
-            return Err(format!("its users are missing on the destination: {absent}"));
-        }
-        Ok(Some(if on_destination.is_some() { OnConflict::Replace } else { OnConflict::Compare }))
-    }
-
     fn skip_user(&mut self, name: &Name, reason: SkipReason) {
         self.skipped_users.entry(reason).or_default().push(name.clone());
     }
@@ -286,32 +248,92 @@ impl Planner<'_> {
 
 impl CopyPlan {
     pub(in crate::tools::cmu) fn is_empty(&self) -> bool {
-        self.users.is_empty() && self.keys.is_empty()
+        !self.has_copies() && !self.has_deletions()
+    }
+
+    pub(in crate::tools::cmu) fn has_copies(&self) -> bool {
+        !self.users.is_empty() || !self.keys.is_empty()
+    }
+
+    pub(in crate::tools::cmu) fn has_deletions(&self) -> bool {
+        !self.deleted_users.is_empty() || !self.deleted_keys.is_empty()
+    }
+
+    /// Returns the keys and the users to delete, in that order, and without an empty list.
+    pub(in crate::tools::cmu) fn deletions(&self) -> impl Iterator<Item = Items> {
+        let keys = Items::Keys(self.deleted_keys.iter().map(|(key, _)| key.handle).collect());
+        [keys, Items::Users(self.deleted_users.keys().cloned().collect())]
+            .into_iter()
+            .filter(|items| items.len() > 0)
+    }
+
+    /// Returns what the plan does not copy because of a deletion or a withdrawal.
+    pub(in crate::tools::cmu) fn held_back(&self) -> impl Iterator<Item = (&Items, &HeldBack)> {
+        self.skipped.iter().filter_map(|Skipped { items, reason }| {
+            if let SkipReason::HeldBack(held_back) = reason { Some((items, held_back)) } else { None }
+        })
+    }
+
+    pub(in crate::tools::cmu) fn holds_back_user(&self, name: &Name) -> bool {
+        self.held_back().any(|(items, _)| items.users().contains(name))
+    }
+
+    /// Returns what `syncHSM -delete` would delete.
+    pub(in crate::tools::cmu) fn deleted_on_source(&self) -> impl Iterator<Item = &Items> + Clone {
+        self.skipped
+            .iter()
+            .filter(|skipped| skipped.reason == SkipReason::DeletedOnSource)
+            .map(|skipped| &skipped.items)
     }
 
     pub(in crate::tools::cmu) fn skips_user(&self, name: &Name) -> bool {
-        self.skipped
-            .iter()
-            .any(|skipped| matches!(&skipped.items, Items::Users(names) if names.contains(name)))
+        self.skipped.iter().any(|skipped| skipped.items.users().contains(name))
     }
 
-    /// Returns whether the destination already has everything that the source has.
+    /// Returns whether the destination already matches the source, as far as the plan is meant to go.
     pub(in crate::tools::cmu) fn is_fulfilled(&self) -> bool {
-        self.is_empty() && self.skipped.iter().all(|skipped| skipped.reason == SkipReason::OnlyOnDestination)
+        self.difference_count() == 0
     }
 
-    /// Returns the command lines, with users before the keys that depend on them.
+    /// Returns the number of users and keys in which the destination does not match the source.
+    pub(in crate::tools::cmu) fn difference_count(&self) -> usize {
+        let skipped = || self.skipped.iter().filter(|it| it.reason.is_difference()).map(|it| &it.items);
+        let users = self.users.iter().map(|(_, name, _)| name).chain(self.deleted_users.keys());
+        let users: BTreeSet<_> = users.chain(skipped().flat_map(Items::users)).collect();
+        let keys = self
+            .keys
+            .iter()
+            .map(|(handle, ..)| handle)
+            .chain(self.deleted_keys.iter().map(|(key, _)| &key.handle));
+        let keys: BTreeSet<_> = keys.chain(skipped().flat_map(Items::keys)).collect();
+        users.len().saturating_add(keys.len())
+    }
+
+    /// Returns the command lines of the copies, with users before the keys that depend on them. The [partial
+    /// keys](Self::has_partial_keys) have no line.
     pub(in crate::tools::cmu) fn lines(&self) -> Vec<String> {
         let destination = self.destination;
         let users = self.users.iter().map(|(id, ..)| format!("syncUser {id} {destination}"));
-        let keys = self.keys.iter().map(|(handle, ..)| format!("syncKey {handle} {destination}"));
-        users.chain(keys).collect()
+        let whole = self.keys.iter().filter(|(handle, ..)| self.left_out(*handle).is_empty());
+        users.chain(whole.map(|(handle, ..)| format!("syncKey {handle} {destination}"))).collect()
+    }
+
+    /// Returns whether any key must not get all the rights of its source. Only `syncHSM` makes such a copy.
+    pub(in crate::tools::cmu) fn has_partial_keys(&self) -> bool {
+        self.key_terms.values().any(|terms| !terms.left_out.is_empty())
+    }
+
+    /// Returns the source's rights that the copy of a key does not give.
+    pub(in crate::tools::cmu) fn left_out(&self, handle: KeyHandle) -> &[Right] {
+        self.key_terms.get(&handle).map_or(&[], |terms| &terms.left_out)
     }
 
     /// Returns the plan as a JSON row.
     pub(in crate::tools::cmu) fn row(&self) -> Value {
         let skipped: Vec<Value> = self.skipped.iter().flat_map(Skipped::rows).collect();
-        json!({ "server": self.destination, "lines": self.lines(), "left": skipped })
+        let mut lines = self.lines();
+        lines.extend(self.has_partial_keys().then(|| format!("syncHSM {} keys", self.destination)));
+        json!({ "server": self.destination, "lines": lines, "left": skipped })
     }
 }
 
@@ -345,10 +367,23 @@ impl Items {
     }
 
     pub(in crate::tools::cmu) fn len(&self) -> usize {
-        match self {
-            Self::Users(names) => names.len(),
-            Self::Keys(handles) => handles.len(),
-        }
+        self.users().len().saturating_add(self.keys().len())
+    }
+
+    pub(in crate::tools::cmu) fn users(&self) -> &[Name] {
+        if let Self::Users(names) = self { names } else { &[] }
+    }
+
+    pub(in crate::tools::cmu) fn keys(&self) -> &[KeyHandle] {
+        if let Self::Keys(handles) = self { handles } else { &[] }
+    }
+
+    /// Returns the users and the keys of several lists, each once, and without an empty list.
+    pub(in crate::tools::cmu) fn merged<'a>(lists: impl Iterator<Item = &'a Self> + Clone) -> Vec<Self> {
+        let users: BTreeSet<_> = lists.clone().flat_map(Self::users).cloned().collect();
+        let keys: BTreeSet<_> = lists.flat_map(Self::keys).copied().collect();
+        let both = [Self::Users(Vec::from_iter(users)), Self::Keys(Vec::from_iter(keys))];
+        both.into_iter().filter(|items| items.len() > 0).collect()
     }
 }
 

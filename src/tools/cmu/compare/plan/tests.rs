@@ -1,4 +1,7 @@
-use super::{CopyPlan, Inventory, Items, Name, Selection, SkipReason, Skipped, plan_copies};
+use super::{
+    CopyPlan, Deleting, Evidence, Inventory, Items, Name, Restoring, Selection, SkipReason, Skipped, Wanted,
+    plan,
+};
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
@@ -8,6 +11,7 @@ fn user(id: u32, name: &str, password: u8) -> UserFingerprint {
     let fingerprint = [password; 16];
     let details = UserDetails {
         stamps: Default::default(),
+        life: Default::default(),
         method: [0; 16],
         password: fingerprint,
         quorum_key: None,
@@ -20,6 +24,7 @@ fn user(id: u32, name: &str, password: u8) -> UserFingerprint {
 fn key(handle: u32, owner: u32, value: u8) -> KeyFingerprint {
     KeyFingerprint {
         handle: KeyHandle(handle),
+        identity: [value; 16],
         owner: UserId(owner),
         shared_with: Vec::new(),
         value: [value; 16],
@@ -38,6 +43,12 @@ fn inventory(number: usize, users: Vec<UserFingerprint>, keys: Vec<KeyFingerprin
 
 fn conflict(handle: u32, reason: &str) -> Skipped {
     Skipped { items: Items::Keys(vec![KeyHandle(handle)]), reason: SkipReason::Conflict(reason.to_owned()) }
+}
+
+fn plan_copies(from: &Inventory, to: &Inventory, selection: &Selection, login: Option<&Name>) -> CopyPlan {
+    let wanted =
+        Wanted { selection: selection.clone(), restoring: Restoring::Nothing, deleting: Deleting::Nothing };
+    plan([from, to], &Evidence::default(), &wanted, login)
 }
 
 fn everything(from: &Inventory, to: &Inventory) -> CopyPlan {

@@ -6,20 +6,20 @@
 
 use serde::{Deserialize, Serialize};
 
-use protocol::right::Right;
+use super::right::Right;
 
 /// One version of a key, as releases before 2.0.0 named it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Version {
+pub struct Version {
     /// The number of changes before this version.
-    pub(crate) changes: u32,
+    pub changes: u32,
     /// A hash of the key with its attributes, owner, sharing and quorum.
-    pub(crate) state: [u8; 16],
+    pub state: [u8; 16],
 }
 
 /// What the members knew of a key at their upgrade. This is empty for a key that was created since.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Migrated {
+pub struct Migrated {
     /// The version that each member had, with its rights. Both lists are sorted.
     versions: Vec<(Version, Vec<Right>)>,
     /// The versions that came before those, sorted.
@@ -27,22 +27,22 @@ pub(crate) struct Migrated {
 }
 
 impl Migrated {
-    pub(crate) fn new(
-        version: Version,
-        mut rights: Vec<Right>,
-        earlier: impl Iterator<Item = Version>,
-    ) -> Self {
+    /// Returns what one member knew: its version of the key, that version's rights, and the versions before it.
+    pub fn new(version: Version, mut rights: Vec<Right>, earlier: impl Iterator<Item = Version>) -> Self {
         rights.sort();
         let mut migrated = Self { versions: vec![(version, rights)], earlier: Vec::new() };
         migrated.add_earlier(earlier.filter(|earlier| earlier.changes < version.changes));
         migrated
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// Returns whether the key was created after the upgrade.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
         self.versions.is_empty()
     }
 
-    pub(super) fn join(&mut self, other: &Self) {
+    /// Adds what another member knew.
+    pub fn join(&mut self, other: &Self) {
         for (version, rights) in &other.versions {
             match self.versions.iter_mut().find(|(own, _)| own == version) {
                 // The lists differ only if one member has removed the share of a deleted user.
@@ -55,17 +55,19 @@ impl Migrated {
     }
 
     /// Returns whether all of the newest versions have a right, or `None` if the key was not migrated.
-    pub(super) fn holds(&self, right: &Right) -> Option<bool> {
+    #[must_use]
+    pub fn holds(&self, right: &Right) -> Option<bool> {
         let newest = self.versions.iter().filter(|(version, _)| !self.is_succeeded(*version));
         newest.map(|(_, rights)| rights.contains(right)).min()
     }
 
     /// Returns the rights that any version has, with repetitions.
-    pub(super) fn rights(&self) -> impl Iterator<Item = &Right> {
+    pub fn rights(&self) -> impl Iterator<Item = &Right> {
         self.versions.iter().flat_map(|(_, rights)| rights)
     }
 
-    pub(super) fn remove_rights(&mut self, is_removed: impl Fn(&Right) -> bool) {
+    /// Removes these rights from every version.
+    pub fn remove_rights(&mut self, is_removed: impl Fn(&Right) -> bool) {
         self.versions.iter_mut().for_each(|(_, rights)| rights.retain(|right| !is_removed(right)));
     }
 

@@ -1,0 +1,102 @@
+//! Advice on what a plan leaves out because of a deletion or a withdrawal.
+//!
+//! If the source's own cluster has made the deletion, the source is behind, and the repair goes in the other direction.
+//! Another cluster's deletion is never repeated in the source's cluster, because it may have been a drill on a clone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::steps::Steps;
+use crate::tools::cmu::Session;
+use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Name};
+use protocol::direction::{Fate, Objection};
+
+/// Returns how to repair a source that has missed a deletion or a withdrawal in its own cluster.
+pub(in crate::tools::cmu) fn source_repairs(
+    session: &Session<'_>,
+    source: usize,
+    plans: &[CopyPlan],
+    labels: &Labels,
+) -> Vec<String> {
+    let mut missed = BTreeMap::<Objection, Vec<(&Items, &HeldBack)>>::new();
+    for (items, held_back) in plans.iter().flat_map(CopyPlan::held_back).filter(|(_, it)| it.is_source_behind)
+    {
+        missed.entry(held_back.objection).or_default().push((items, held_back));
+    }
+
+    let mut hints = Vec::new();
+    for (Objection { fate, witness }, missed) in missed {
+        let items = Items::merged(missed.iter().map(|(items, _)| *items));
+        if fate != Fate::Deleted {
+            hints.extend(items.iter().filter_map(|items| both_ways(session, items, source, witness)));
+            continue;
+        }
+        let selection = match items.as_slice() {
+            [Items::Users(_)] => " users",
+            [Items::Keys(_)] => " keys",
+            _ => "",
+        };
+        let has_deletion = missed.iter().any(|(_, held_back)| held_back.right.is_none());
+        let line = format!("syncHSM {source}{selection}{}", if has_deletion { " -delete" } else { "" });
+        hints.push(format!(
+            "Server {source} has missed what server {witness} did to {}.\nTo repair server {source}: {}",
+            format_lists(&items, labels),
+            Steps::new(session).on_server(witness, line).text()
+        ));
+    }
+    hints
+}
+
+/// Returns the two repairs of users whom `witness` may have deleted, or `None` for keys.
+fn both_ways(session: &Session<'_>, items: &Items, source: usize, witness: usize) -> Option<String> {
+    let Items::Users(names) = items else { return None };
+    let on_source = |lines: Vec<String>| {
+        lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(source, line)).text()
+    };
+    Some(format!(
+        "Server {witness} may have deleted {}.\nIf server {source} missed a deletion: {}\n\
+         If server {witness} missed a creation: {}",
+        items.text(),
+        on_source(names.iter().map(delete_user_line).collect()),
+        on_source(names.iter().map(|name| format!("syncUser {name} {witness}")).collect())
+    ))
+}
+
+/// Returns how to give back what other clusters have deleted or withdrawn. While the source is behind, there is no such
+/// hint, because the copy would also give back what the source's own cluster has deleted.
+pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[CopyPlan]) -> Option<String> {
+    if plans.iter().flat_map(CopyPlan::held_back).any(|(_, held_back)| held_back.is_source_behind) {
+        return None;
+    }
+    let holding_back = plans.iter().filter(|plan| plan.held_back().next().is_some());
+    let destinations: BTreeSet<_> = holding_back.map(|plan| plan.destination).collect();
+    let restore =
+        |steps: Steps, number: &usize| steps.on_server(source, format!("syncHSM {number} -restore"));
+    let steps = destinations.iter().fold(Steps::new(session), restore).text();
+    (!destinations.is_empty())
+        .then(|| format!("If you mean to undo the other cluster's deletions and withdrawals: {steps}"))
+}
+
+/// Returns how to delete on the other servers what the source's cluster has deleted.
+pub(super) fn mirroring(
+    session: &Session<'_>,
+    source: usize,
+    plans: &[CopyPlan],
+    labels: &Labels,
+) -> Option<String> {
+    let deleted = Items::merged(plans.iter().flat_map(CopyPlan::deleted_on_source));
+    let steps = Steps::new(session).on_server(source, "syncHSM all -delete").text();
+    (!deleted.is_empty())
+        .then(|| format!("To repeat the deletion of {} everywhere: {steps}", format_lists(&deleted, labels)))
+}
+
+pub(super) fn delete_user_line(name: &Name) -> String {
+    format!("deleteUser {} {}", name.user_type, name.word())
+}
+
+/// The most users or keys that a hint names.
+const MAX_NAMED: usize = 12;
+
+fn format_lists(lists: &[Items], labels: &Labels) -> String {
+    let format = |items: &Items| if items.len() > MAX_NAMED { items.brief() } else { labels.compact(items) };
+    Vec::from_iter(lists.iter().map(format)).join(" and ")
+}

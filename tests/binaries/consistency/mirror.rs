@@ -1,0 +1,160 @@
+//! `syncHSM -delete` deletes what the source has deleted, and nothing else.
+//!
+//! Servers 0 and 1 are a cluster, and servers 2 and 3 its clone. They do not replicate.
+
+use protocol::masked::MAX_BATCH;
+use testutils::bulk_keys::generate_keys;
+use testutils::cluster::{CO_PASSWORD, Cluster};
+use testutils::family::{Family, key_tool};
+use testutils::process::{Process, console, run};
+
+use super::direction::servers_with;
+
+const MIRROR: &str = "server 0\nsyncHSM all -delete";
+
+/// Returns a family whose source has deleted bob, and before that his key 7.
+fn after_bob_has_left() -> Family {
+    let family = Family::start();
+    key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
+    family.administer(0, "deleteUser CU bob").with_code(0);
+    family
+}
+
+#[test]
+fn the_clone_loses_a_leaver_and_a_second_run_changes_nothing() {
+    let family = after_bob_has_left();
+    let output = family.play("server 0\nsyncHSM all").with_code(0).stdout;
+    assert!(
+        output.contains("User bob(CU): deleted on the source, and here only by syncHSM -delete"),
+        "{output}"
+    );
+    assert_eq!(servers_with(&family, "notes"), [2, 3]);
+
+    let mirrored = family.play(&format!("{MIRROR}\nexit\ncompareHSM")).with_code(0);
+
+    let (before_prompt, _) = mirrored.stdout.split_once("CAUTION").unwrap();
+    assert!(
+        before_prompt.contains("to delete: Key 7\n") && before_prompt.contains("to delete: User bob(CU)\n")
+    );
+    assert!(mirrored.stderr.contains("delete   Key 7 \"notes\"\n"), "{}", mirrored.stderr);
+    assert!(servers_with(&family, "bob").is_empty());
+    let before = family.state(2);
+    assert!(!family.play(MIRROR).with_code(0).stdout.contains("CAUTION"));
+    assert_eq!(family.state(2), before);
+}
+
+#[test]
+fn what_the_source_never_had_stays_and_so_does_its_owner() {
+    let family = after_bob_has_left();
+    family.administer(1, "createUser CU carol crypto123").with_code(0);
+    key_tool(&family.clusters[1].config(), "bob", "genSymKey -t 31 -s 32 -l drill").with_code(0);
+
+    let output = family.play(MIRROR).with_code(4).stdout;
+
+    let named = "not deleted: User bob(CU): the user owns keys that stay on the destination";
+    assert!(output.contains(named) && output.contains("can still log in"), "{output}");
+    assert!(servers_with(&family, "notes").is_empty());
+    for kept in ["CU carol", "CU bob", "drill"] {
+        assert_eq!(servers_with(&family, kept), [2, 3], "{kept}");
+    }
+}
+
+#[test]
+fn a_key_that_is_indestructible_on_the_clone_stays() {
+    let family = after_bob_has_left();
+    family.play_on(1, "CU bob crypto123", "setAttribute 7 370 0").with_code(0);
+
+    let output = family.play(MIRROR).with_code(4).stdout;
+    assert!(output.contains("not deleted: Key 7: not destroyable on the destination"), "{output}");
+    assert_eq!(servers_with(&family, "notes"), [2, 3]);
+
+    family.play_on(1, "CU bob crypto123", "setAttribute 7 370 1").with_code(0);
+    family.play(MIRROR).with_code(0);
+}
+
+#[test]
+fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
+    let mut family = after_bob_has_left();
+    let output = family.play("server 0\nsyncHSM 2 -delete").with_code(4).stdout;
+    assert!(output.contains("server 3 of its cluster has the user too: use syncHSM all -delete"), "{output}");
+
+    let login = format!("loginHSM CO admin {CO_PASSWORD}\n{MIRROR}\n");
+    let output =
+        run(console(&["--yes"]).args([0, 2].map(|it| family.config_of(it))), &login).with_code(4).stdout;
+    assert!(output.contains("start the console with --all-members"), "{output}");
+
+    let mut bob = Process::start(console(&[]).arg(family.config_of(3)));
+    bob.send("loginHSM CU bob crypto123\n");
+    bob.wait_for("loginHSM success");
+    let output = family.play(MIRROR).with_code(4).stdout;
+    assert!(output.contains("not deleted: User bob(CU): the deletion has failed on server 3"), "{output}");
+    assert_eq!(servers_with(&family, "CU bob"), [2, 3]);
+    drop(bob);
+
+    // The dry run of another copy fails on server 3, which therefore gets nothing.
+    family.administer(0, "changePswd CU alice crypto456").with_code(0);
+    let mut alice = Process::start(console(&[]).arg(family.config_of(3)));
+    alice.send("loginHSM CU alice crypto123\n");
+    alice.wait_for("loginHSM success");
+    let output = family.play(MIRROR).with_code(4).stdout;
+    assert!(output.contains("not deleted: User bob(CU): server 3 of its cluster keeps the user"), "{output}");
+    drop(alice);
+
+    family.stop(3);
+    let output = family.play_with(&["--allow-unreachable"], &login).stdout;
+    assert!(output.contains("server 3 of its cluster could not be asked"), "{output}");
+    family.restart(3);
+    assert_eq!(servers_with(&family, "CU bob"), [2, 3]);
+
+    family.play(MIRROR).with_code(0);
+    assert!(servers_with(&family, "bob").is_empty());
+}
+
+#[test]
+fn a_mirror_is_a_deletion_below_a_failure_and_a_plain_copy_is_not() {
+    let family = after_bob_has_left();
+    family.administer(0, "createUser CU carol crypto123").with_code(0);
+
+    family.play(&format!("getKeyInfo 99\n{MIRROR}\nsyncHSM all"));
+
+    assert_eq!(servers_with(&family, "notes"), [2, 3]);
+    assert_eq!(servers_with(&family, "carol"), [0, 1, 2, 3]);
+}
+
+#[test]
+fn a_rehearsal_reports_the_deletions_and_makes_none() {
+    let family = after_bob_has_left();
+    let directories = family.clusters.each_ref().map(|cluster: &Cluster| cluster.path(""));
+
+    let lines = format!("loginHSM CO admin {CO_PASSWORD}\n{MIRROR}\n");
+    let rehearsed = run(console(&["--yes", "--rehearse"]).args(directories), &lines).with_code(0);
+
+    let deletions = rehearsed.stderr.lines().filter(|line| line.contains("DELETE"));
+    assert!(
+        matches!(Vec::from_iter(deletions)[..], [user, key] if user.contains("bob") && key.contains("notes")),
+        "{}",
+        rehearsed.stderr
+    );
+    assert_eq!(servers_with(&family, "notes"), [2, 3]);
+}
+
+#[test]
+fn an_owner_mirrors_more_deletions_than_fit_in_one_batch() {
+    let cluster = Cluster::activated(1);
+    let _source = cluster.run();
+    cluster
+        .play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice crypto123\ny\n"))
+        .with_code(0);
+    let count = MAX_BATCH.next_multiple_of(10) + 10;
+    generate_keys(&cluster.config(), 0, ("alice", "crypto123"), count);
+    let clone = cluster.cloned(1);
+    let _clone = clone.run();
+    let deletions: String = (7..6 + count).map(|handle| format!("deleteKey -k {handle}\n")).collect();
+    key_tool(&cluster.config(), "alice", &deletions).with_code(0);
+
+    let lines = "loginHSM CU alice crypto123\nserver 0\nsyncHSM 1 -restore -delete\nexit\ncompareHSM\n";
+    let output = run(console(&["--yes"]).args([cluster.config(), clone.config()]), lines).with_code(0).stdout;
+
+    assert!(output.contains(&format!("0 users and {} keys deleted", count - 1)), "{output}");
+    assert!(output.contains("1 key of alice(CU) is the same"), "{output}");
+}
