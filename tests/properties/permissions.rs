@@ -30,6 +30,7 @@ use protocol::masked::{
 use protocol::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, RegisterTrustAnchor, SetMutualTls, TrustAnchor,
 };
+use protocol::obstacles::ListObstacles;
 use protocol::quorum::{
     ApproveToken, DeleteTokens, GetMValue, GetToken, ListTokens, RegisterQuorumKey, Service, SetMValue,
 };
@@ -42,8 +43,8 @@ use protocol::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 use protocol::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListKeysNeeding, ListUsers, UserId,
-    UserType,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListUsers, ResetCredentials,
+    UserId, UserType,
 };
 use protocol::wrap::{
     UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes,
@@ -120,11 +121,11 @@ fn user_rows(caller: Caller) -> Vec<Row> {
     let user_type = UserType::Cu;
     let second_factor = None;
     let password = || Secret::new("password".to_owned());
-    let change_password = |user_type, name: &str| {
-        let name = name.to_owned();
-        let password = password();
-        let second_factor = None;
-        Request::ChangePassword(ChangePassword { user_type, name, password, second_factor })
+    let change = |user_type, name: &str| ChangePassword {
+        user_type,
+        name: name.to_owned(),
+        password: password(),
+        second_factor: None,
     };
     let name = "victim".to_owned();
     let new_name = "new".to_owned();
@@ -148,11 +149,13 @@ fn user_rows(caller: Caller) -> Vec<Row> {
         (Request::JoinLogin(JoinLogin { user_type: own_type, name: "caller".to_owned(), ticket }), ANYBODY),
         (Request::CreateUser(create), &[CO]),
         (Request::EndSessions(EndSessions { user_type, name: name.clone() }), &[CO]),
-        (Request::ListKeysNeeding(ListKeysNeeding { name: name.clone() }), &[CO]),
+        (Request::ListObstacles(ListObstacles { user_type, name: name.clone() }), &[CO]),
         (Request::ForceDeleteUser(ForceDeleteUser(DeleteUser { user_type, name: name.clone() })), &[CO]),
         (Request::DeleteUser(DeleteUser { user_type, name }), &[CO]),
-        (change_password(user_type, "victim"), &[CO]),
-        (change_password(own_type, "caller"), LOGGED_IN),
+        (Request::ChangePassword(change(user_type, "victim")), &[CO]),
+        (Request::ChangePassword(change(own_type, "caller")), LOGGED_IN),
+        (Request::ResetCredentials(ResetCredentials(change(user_type, "victim"))), &[CO]),
+        (Request::ResetCredentials(ResetCredentials(change(own_type, "caller"))), LOGGED_IN),
         (Request::ExtractUser(extract), &[CO]),
         (Request::InsertUser(insert), &[CO]),
     ]

@@ -41,8 +41,6 @@ fn a_forgotten_login_is_named_once_before_the_first_prompt_and_the_screen_passes
     enter(&mut session, CO_PASSWORD, PROMPT);
     enter(&mut session, "setMValue 3 2", "(y/n)?");
     enter(&mut session, "n", PROMPT);
-    assert!(enter(&mut session, "listKeys carol", PROMPT).contains("sought in labels"));
-    assert!(!enter(&mut session, "listKeys", PROMPT).contains("sought in labels"));
     enter(&mut session, "quit", "please wait...");
     let screen = session.selection().replace("password: ", &format!("password: {CO_PASSWORD}"));
     assert_eq!(screen.matches(HINT).count(), 2, "{screen}");

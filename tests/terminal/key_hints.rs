@@ -16,11 +16,10 @@ fn a_user_is_deleted_after_its_keys() {
         let mut operator = Operator::logged_in(&cluster.console(), "CO admin");
         operator.run(mode);
         let hint = operator.attempt("deleteUser CU alice");
-        for part in ["first, with listKeys,", "with deleteKey -k HANDLE in key_mgmt_util", "with changePswd."]
-        {
+        for part in ["listKeys alice", "with deleteKey -k HANDLE in key_mgmt_util", "take over the account"] {
             assert!(hint.contains(part), "{hint}");
         }
-        assert!(operator.run("listKeys").contains("alice"));
+        assert!(operator.run("listKeys alice").contains("first"));
         cluster.apply(&[
             &format!("loginHSM CO admin {PASSWORD}"),
             "closeSessions CU alice",

@@ -12,8 +12,9 @@ use protocol::Refusal;
 use protocol::attribute::Attributes;
 use protocol::compare::PAGE;
 use protocol::key::{FindHeldKeys, KeyClass, KeyHandle};
-use protocol::key_summary::{FindLabelled, KeySummaries, KeySummary, SummarizeKeys};
+use protocol::key_summary::{FindLabelled, KeyQuorum, KeySummaries, KeySummary, SummarizeKeys};
 use protocol::message::Terms;
+use protocol::quorum::Service;
 use protocol::search::{KeyRef, SearchKeys};
 
 impl Decide for SearchKeys {
@@ -76,6 +77,13 @@ impl Hsm {
     }
 
     fn summary(&self, handle: KeyHandle, key: &Key) -> KeySummary {
+        let quorum =
+            match [Service::UseKey, Service::ManageKey].map(|service| self.required_m(service, handle)) {
+                [None, None] => None,
+                [to_use, to_manage] => {
+                    Some(KeyQuorum { to_use: to_use.unwrap_or(1), to_manage: to_manage.unwrap_or(1) })
+                }
+            };
         KeySummary {
             handle,
             identity: self.identity_of(handle, key),
@@ -85,6 +93,7 @@ impl Hsm {
             label: key.attributes.label.clone(),
             owner: key.owner,
             shared_with: key.shared_with.iter().copied().collect(),
+            quorum,
         }
     }
 

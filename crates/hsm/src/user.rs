@@ -11,11 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Accepted, Context, Decide, Env, Event, Hsm, QuorumKey, RuleError, RuleResult, Work, WorkOutput};
 use protocol::compare::Stamps;
+use protocol::obstacles::{ListObstacles, Obstacles};
 use protocol::second_factor::Purpose;
 use protocol::user::MAX_USERS;
 use protocol::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, LOCKOUT, ListKeysNeeding,
-    ListUsers, MAX_NAME, NeedingKey, PASSWORD_LENGTHS, UserId, UserRow, UserType, is_name,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, LOCKOUT, ListUsers, MAX_NAME,
+    PASSWORD_LENGTHS, ResetCredentials, UserId, UserRow, UserType, is_name,
 };
 use protocol::{Operation, Refusal, Secret};
 
@@ -203,16 +204,26 @@ fn not_found_error(delete: &DeleteUser, context: &Context<'_>) -> Refusal {
     }
 }
 
-impl Decide for ListKeysNeeding {
-    fn decide(&self, context: &Context<'_>) -> RuleResult<Vec<NeedingKey>> {
-        let (id, _) = context.hsm.find_user(UserType::Cu, &self.name)?;
-        let name_of =
-            |owner| context.hsm.users.get(&owner).map(|user| user.name.folded()).unwrap_or_default();
-        let keys = context
-            .hsm
-            .keys_needing(id)
-            .map(|(handle, key)| NeedingKey { handle, owner: name_of(key.owner) });
-        Ok(Accepted::read(keys.collect()))
+impl Decide for ListObstacles {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Obstacles> {
+        let hsm = context.hsm;
+        let (id, user) = hsm.find_user(self.user_type, &self.name)?;
+        let name_of = |id| hsm.users.get(&id).map(|user| user.name.folded()).unwrap_or_default();
+        let mut obstacles = Obstacles {
+            is_logged_in: hsm.has_session(id, None),
+            is_needed_officer: hsm.check_dispensable(user).is_err(),
+            ..Obstacles::default()
+        };
+        for (handle, key) in hsm.token_keys().filter(|(_, key)| key.owner == id) {
+            obstacles.owned.insert(handle);
+            for other in &key.shared_with {
+                obstacles.shared.entry(name_of(*other)).or_default().insert(handle);
+            }
+        }
+        for (handle, key) in hsm.keys_needing(id) {
+            obstacles.needing.entry(name_of(key.owner)).or_default().insert(handle);
+        }
+        Ok(Accepted::read(obstacles))
     }
 }
 
@@ -258,6 +269,20 @@ impl Decide for ChangePassword {
             events.push(Event::QuorumKeySet { id, key });
         }
         Ok(Accepted::new((), events))
+    }
+}
+
+impl Decide for ResetCredentials {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let Self(change) = self;
+        let mut accepted = change.decide(context)?;
+        // A change of password that involves a second factor has replaced or removed the key already. Otherwise the
+        // removal is recorded even if this HSM has no key, so that it counts as newer than a key on another HSM.
+        let (id, user) = context.hsm.find_user(change.user_type, &change.name)?;
+        if change.second_factor.is_none() && !user.has_second_factor() {
+            accepted.events.push(Event::QuorumKeySet { id, key: None });
+        }
+        Ok(accepted)
     }
 }
 

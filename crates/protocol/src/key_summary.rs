@@ -63,4 +63,15 @@ pub struct KeySummary {
     pub owner: UserId,
     /// The IDs, on the responding HSM, of the users that the key is shared with.
     pub shared_with: Vec<UserId>,
+    /// The key's M values, or `None` if it never needs approvals.
+    pub quorum: Option<KeyQuorum>,
+}
+
+/// The numbers of users who must approve the operations on a key. The value 1 means that no approval is needed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeyQuorum {
+    /// The M value for using the key.
+    pub to_use: u8,
+    /// The M value for sharing, changing or exporting the key.
+    pub to_manage: u8,
 }

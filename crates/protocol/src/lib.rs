@@ -56,6 +56,7 @@ pub mod masked;
 pub mod message;
 mod metadata;
 pub mod mutual_tls;
+pub mod obstacles;
 pub mod operation;
 mod parameter_set;
 pub mod quorum;

@@ -50,6 +50,7 @@ use super::metadata::RequestMetadata;
 use super::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, MutualTls, RegisterTrustAnchor, SetMutualTls,
 };
+use super::obstacles::{ListObstacles, Obstacles};
 use super::quorum::Service::{Cluster, ManageKey, MiscCo, UseKey, UserManagement};
 use super::quorum::{
     ApproveToken, DeleteTokens, GetMValue, GetToken, ListTokens, RegisterQuorumKey, Service, SetMValue,
@@ -64,8 +65,8 @@ use super::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 use super::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListKeysNeeding, ListUsers,
-    NeedingKey, UserId, UserRow, UserType,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListUsers, ResetCredentials,
+    UserId, UserRow, UserType,
 };
 use super::wrap::{
     SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes,
@@ -339,8 +340,9 @@ operations! {
     EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
     DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
     ForceDeleteUser   -> (),                  Officer,       Change,  0xa1,   UserManagement;
-    ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
+    ListObstacles     -> Obstacles,           Officer,       None,    -,      -;
     WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
     ListLeftOut       -> Vec<Right>,          User,          None,    -,      -;
     FindLabelled      -> Vec<KeySummary>,     User,          None,    -,      -;
+    ResetCredentials  -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
 }

@@ -3,6 +3,7 @@
 //! A CO is a crypto officer, who manages users. A CU is a crypto user, who owns keys. A PRECO is an officer who still
 //! has to change their initial password. See [`UserType`].
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -81,8 +82,7 @@ impl RequestMetadata for CreateUser {
     }
 }
 
-/// Deletes a CO or CU that has no session open, owns no key, and is not [needed](ListKeysNeeding) by the quorum of a
-/// key.
+/// Deletes a CO or CU, unless that has [obstacles](super::obstacles::Obstacles).
 #[derive(Clone, Serialize, Deserialize)]
 pub struct DeleteUser {
     /// The user's type: CO or CU.
@@ -106,24 +106,6 @@ impl RequestMetadata for ForceDeleteUser {
     fn subject(&self) -> Option<(UserType, &str)> {
         self.0.subject()
     }
-}
-
-/// Lists the keys that have enough users for one of their M values, but would have too few without this CU.
-#[derive(Clone, Serialize, Deserialize)]
-pub struct ListKeysNeeding {
-    /// The CU's name, which is case-insensitive.
-    pub name: String,
-}
-
-impl RequestMetadata for ListKeysNeeding {}
-
-/// A key in the reply to [`ListKeysNeeding`].
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct NeedingKey {
-    /// The key's handle.
-    pub handle: super::key_handle::KeyHandle,
-    /// The name of the key's owner, in lower case.
-    pub owner: String,
 }
 
 /// Logs a user out of every session except the caller's.
@@ -168,6 +150,31 @@ impl RequestMetadata for ChangePassword {
 
     fn is_signed(&self) -> bool {
         self.second_factor.is_some()
+    }
+}
+
+/// Like [`ChangePassword`], but also removes the user's key for quorum approvals, so that nothing which the account's
+/// earlier holder has kept still works.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct ResetCredentials(pub ChangePassword);
+
+impl RequestMetadata for ResetCredentials {
+    fn subject(&self) -> Option<(UserType, &str)> {
+        self.0.subject()
+    }
+
+    fn password(&self) -> Option<&Secret> {
+        self.0.password()
+    }
+
+    fn is_signed(&self) -> bool {
+        self.0.is_signed()
+    }
+}
+
+impl Borrow<ChangePassword> for ResetCredentials {
+    fn borrow(&self) -> &ChangePassword {
+        &self.0
     }
 }
 

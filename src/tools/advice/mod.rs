@@ -3,10 +3,10 @@
 mod activation;
 mod daemon_control;
 mod key_copy;
-mod key_quorum;
 mod key_text;
 mod lockout;
 pub(crate) mod misplaced;
+mod obstacles;
 mod reason;
 mod rescue;
 mod similar;
@@ -22,9 +22,9 @@ pub(crate) use key_copy::{
     KeyUsers, KeyVersion, explain_remaining_differences, key_attribute_changes, key_user_changes,
     remaining_differences,
 };
-pub(crate) use key_quorum::format_needing_keys;
 pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
+pub(crate) use obstacles::{KeyQuorums, ObstacleWording, may_hide_obstacles};
 pub(crate) use reason::without_kind;
 pub(crate) use rescue::store_failure_hint;
 pub(crate) use similar::{did_you_mean, similar_user};

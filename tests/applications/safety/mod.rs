@@ -5,6 +5,7 @@ mod absence;
 mod copies;
 mod named_cluster;
 mod named_key;
+mod offboarding;
 mod passwords;
 mod side_effects;
 mod unattended;

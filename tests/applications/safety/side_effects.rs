@@ -4,7 +4,7 @@ use super::on_lasting_cluster;
 
 /// `register NAME KEY` registers the key pair in the file KEY.pem for a CU. `approved SERVICE KEY COMMAND` runs a
 /// command as alice, with the approvals of alice's key and of bob's key KEY.
-const QUORUM: &str = r#"register() {
+pub(super) const QUORUM: &str = r#"register() {
     echo "registration of $1" > token
     openssl pkey -in $2.pem -pubout -out $2.pub; openssl dgst -sha256 -sign $2.pem -out signature token
     console CU $1 "registerQuorumPubKey CU $1 token signature $2.pub"
@@ -56,21 +56,6 @@ fn each_m_value_counts_until_it_is_out_of_reach() {
         delete carol
         ends 1 abandon-keys delete bob"#;
     on_lasting_cluster(2, script);
-}
-
-#[test]
-fn the_advised_takeover_replaces_the_leavers_key_for_approvals() {
-    let script = r#"kmu genSymKey -t 31 -s 32 -l root -u 4 -m_value 2
-        key_mgmt_util prod singlecmd loginHSM -u CU -s bob -p crypto12 genSymKey -t 31 -s 32 -l own
-        ends 1 'changePswd.*registerQuorumPubKey' co 'deleteUser CU bob'
-        ends 0 registerQuorumPubKey cloudhsm_mgmt_util prod -c 'help changePswd'
-        ends 0 'change-quorum token-sign register' cloudhsm-cli user change-password --help
-
-        co 'changePswd CU bob crypto12'
-        register bob heir
-        fails approved 6 bob 'shareKey 6 carol 1'
-        approved 6 heir 'shareKey 6 carol 1'"#;
-    on_lasting_cluster(2, &format!("{QUORUM}\n{script}"));
 }
 
 #[test]

@@ -23,6 +23,7 @@ const TABLE: &[(&str, Row)] = &[
     ("DeleteUser", Case("co 'server 0' 'deleteUser CU bob'", ONE)),
     ("ForceDeleteUser", CoveredBy("DeleteUser")),
     ("ChangePassword", Case("co 'server 0' 'changePswd CU bob password2'", ONE)),
+    ("ResetCredentials", CoveredBy("ChangePassword")),
     ("RegisterQuorumKey", Case("register admin 'server 0'", ONE)),
     (
         "SetMValue",

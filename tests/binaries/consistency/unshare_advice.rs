@@ -68,7 +68,7 @@ fn one_approval_serves_all_users_whose_shares_are_on_the_same_servers() {
     let steps = after(&hint, STEPS).unwrap();
     let output = with_quorum_key(&format!("{approved}{steps}\nlistKeys")).with_code(0).stdout;
 
-    assert_eq!(rows_of_key(&output), ["6 AES alice erin - k"]);
+    assert_eq!(rows_of_key(&output), ["6 AES alice erin - use 2, manage 2 k"]);
 }
 
 #[test]

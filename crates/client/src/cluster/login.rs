@@ -6,7 +6,7 @@ use std::fmt;
 
 use protocol::Request;
 use protocol::session::ResumeLogin;
-use protocol::user::UserType;
+use protocol::user::{ResetCredentials, UserType};
 
 /// The user who is logged in on a connection, as given at the login.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl LoginEffect {
         if let Request::JoinLogin(join) = request {
             return Self::LoggedIn(LoggedInUser { user_type: join.user_type, name: join.name.clone() });
         }
-        if let Request::ChangePassword(op) = request
+        if let Request::ChangePassword(op) | Request::ResetCredentials(ResetCredentials(op)) = request
             && op.user_type == UserType::PreCo
         {
             return Self::Activated;

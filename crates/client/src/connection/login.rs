@@ -3,6 +3,7 @@
 //! All connections of a client share one login. The connection that logs in stores the login in the client's state, and
 //! the other connections then *join* it on their own links.
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -99,13 +100,17 @@ impl Connection {
         })
     }
 
-    /// Changes a password. If it is the user's own, new connections log in with the new one.
+    /// Changes a password, by [`ChangePassword`] or [`ResetCredentials`](protocol::user::ResetCredentials).
+    /// If it is the user's own, new connections log in with the new one.
     ///
     /// # Errors
     ///
     /// Unless all members have the new password.
-    pub async fn change_password(&mut self, change: ChangePassword, coverage: Coverage) -> Result<(), Error> {
-        let ChangePassword { user_type, name, password, .. } = change.clone();
+    pub async fn change_password<O>(&mut self, change: O, coverage: Coverage) -> Result<(), Error>
+    where
+        O: protocol::Operation + Borrow<ChangePassword>,
+    {
+        let ChangePassword { user_type, name, password, .. } = change.borrow().clone();
         let changed = self.change(&[], change, coverage).await;
         let is_own = self.user() == Some(LoggedInUser { user_type, name: name.to_lowercase() });
         if is_own && matches!(changed, Ok(()) | Err(Error::Partial { .. })) {

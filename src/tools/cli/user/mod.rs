@@ -1,30 +1,30 @@
 //! The `user` commands of `cloudhsm-cli`, which manage the accounts of a cluster. Each HSM has its own copy of every
 //! account, so a command may find a user on only some of the HSMs.
 
+mod delete;
 mod list;
 mod mfa;
 mod repeat;
 mod replicate;
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 
 use super::approval::ApprovalOption;
-use super::key::reference;
 use super::login::{Role, User, role};
 use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
-use crate::tools::advice::{format_needing_keys, similar_user};
+use crate::tools::advice::similar_user;
 use crate::tools::outcome::Effect;
 use crate::tools::{Bearing, Intent};
 use crate::ui::sanitize::shown;
 use client::Error;
-use protocol::user::{
-    ChangePassword, CreateUser, DeleteUser, ForceDeleteUser, ListKeysNeeding, ListUsers, UserRow, is_name,
-};
-use protocol::{Refusal, Secret};
+use delete::Delete;
+use protocol::user::{ChangePassword, CreateUser, ListUsers, ResetCredentials, UserRow, is_name};
+use protocol::{Operation, Refusal, Secret};
 use repeat::own_account_advice;
 use replicate::Replicate;
 
@@ -41,8 +41,8 @@ pub enum Command {
     List,
     /// Change a user's password, which also unlocks the user
     ///
-    /// The user's quorum public key still approves afterwards. To take over the account of someone who has left, also
-    /// log in as that user, and replace the key with `user change-quorum token-sign register`.
+    /// The user's quorum public key still approves afterwards. To take over the account of someone who has left, pass
+    /// `--deregister-quorum true`.
     ChangePassword(ChangePasswordCommand),
     /// Set up or remove multi-factor authentication (MFA)
     #[command(subcommand)]
@@ -113,17 +113,6 @@ pub(super) struct Create {
     /// Password; prompted for if omitted
     #[arg(long, value_parser = password::parse)]
     password: Option<Secret>,
-    #[command(flatten)]
-    approval_option: ApprovalOption,
-}
-
-#[derive(Args)]
-pub(super) struct Delete {
-    #[command(flatten)]
-    user: UserOptions,
-    /// Delete the user even if too few users remain for a key's quorum; nobody can approve for that key again
-    #[arg(long)]
-    abandon_keys: bool,
     #[command(flatten)]
     approval_option: ApprovalOption,
 }
@@ -204,53 +193,12 @@ impl Create {
     }
 }
 
-impl Delete {
-    fn run(self, session: &mut Session<'_>) -> CliResult {
-        self.approval_option.submit(session)?;
-        let found = self.user.look_up(session)?;
-        let hsms_without_user = hsms_where(&found, Option::is_none);
-        if hsms_without_user == session.cluster().members() {
-            return Err(Refusal::NoSuchUser.into());
-        }
-        let user_type = self.user.role.user_type();
-        let name = self.user.username.clone();
-        let delete = DeleteUser { user_type, name };
-        if self.abandon_keys {
-            session.change(&hsms_without_user, ForceDeleteUser(delete))?;
-        } else {
-            let coverage = session.coverage;
-            match session.wait(async |cluster| cluster.change(&hsms_without_user, delete, coverage).await) {
-                Err(Error::Refused(Refusal::KeyQuorumNeedsUser)) => return Err(self.needed_error(session)),
-                deleted => deleted.map_err(|error| session.describe(error, &[]))?,
-            }
-        }
-        success(self.user.shown())
-    }
-
-    /// Returns the error that names the keys whose quorum needs the user.
-    fn needed_error(&self, session: &mut Session<'_>) -> CliError {
-        let list = ListKeysNeeding { name: self.user.username.clone() };
-        let keys =
-            format_needing_keys(session.wait(async |cluster| cluster.read_uncounted(list).await), reference);
-        CliError(format!(
-            "Without this user, too few users could approve for {keys}. Each owner first shares the key with another \
-             crypto-user; --abandon-keys gives up those approvals for good instead"
-        ))
-    }
-}
-
 impl ChangePasswordCommand {
     fn run(self, session: &mut Session<'_>) -> CliResult {
         let found = self.user.look_up_existing(session)?;
-        let on_any_hsm = |is_true: fn(&UserRow) -> bool| found.values().flatten().any(is_true);
-        if on_any_hsm(|user| user.second_factor) && self.deregister_mfa != Some(true) {
+        if found.values().flatten().any(|user| user.second_factor) && self.deregister_mfa != Some(true) {
             return Err(CliError::new(
                 "The user has a second factor: change both with user change-mfa token-sign, or remove it with --deregister-mfa",
-            ));
-        }
-        if self.deregister_quorum == Some(true) && on_any_hsm(|user| user.quorum_key && !user.second_factor) {
-            return Err(CliError::new(
-                "An HSM keeps a user's key for approvals until another is registered; leave out --deregister-quorum",
             ));
         }
         let password = password::new(session, self.password)?;
@@ -258,16 +206,24 @@ impl ChangePasswordCommand {
         let user_type = self.user.role.user_type();
         let name = self.user.username.clone();
         session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
-        change_password_of(session, ChangePassword { user_type, name, password, second_factor: None })?;
+        let change = ChangePassword { user_type, name, password, second_factor: None };
+        if self.deregister_quorum == Some(true) {
+            change_password_of(session, ResetCredentials(change))?;
+        } else {
+            change_password_of(session, change)?;
+        }
         success(self.user.shown())
     }
 }
 
 /// Changes a password on all HSMs. If users change their own password and the change misses an HSM, the error tells
 /// them not to repeat the command.
-fn change_password_of(session: &mut Session<'_>, change: ChangePassword) -> Result<(), CliError> {
+fn change_password_of<O>(session: &mut Session<'_>, change: O) -> Result<(), CliError>
+where
+    O: Operation + Borrow<ChangePassword>,
+{
     let coverage = session.coverage;
-    let own_advice = own_account_advice(session, &change);
+    let own_advice = own_account_advice(session, change.borrow());
 
     match (session.wait(async |cluster| cluster.change_password(change, coverage).await), own_advice) {
         (Err(Error::Partial { done, missed }), Some(advice)) => Err(CliError::partial(done, &missed, advice)),

@@ -1,8 +1,11 @@
 //! Finds the users, the key and the servers that a failed command line refers to, so that advice can name them.
 
 use super::forgotten_login::permitted_roles;
+use crate::tools::advice::KeyQuorums;
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE};
+use crate::tools::cmu::arguments::{
+    ABANDON_KEYS, KEY_HANDLE, SERVER, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE,
+};
 use crate::tools::cmu::{COMMANDS, Command};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs};
 use protocol::key::KeyHandle;
@@ -18,6 +21,8 @@ pub(super) struct FailedCommand<'l> {
     pub(super) user_refs: Vec<UserRef>,
     /// Whether the command is a `shareKey` that ends shares.
     pub(super) is_unshare: bool,
+    /// If the command is `deleteUser`, what it does to the quorums that need the user.
+    pub(super) user_deletion: Option<KeyQuorums>,
     /// The server that the command copies to.
     pub(super) destination: Option<usize>,
     /// The server that the command copies from or compares with. The operator takes this server's users and keys to be
@@ -45,6 +50,10 @@ impl<'l> FailedCommand<'l> {
         let is_unshare = args
             .as_ref()
             .is_some_and(|args| args.takes(&SHARING) && matches!(args.boolean(&SHARING), Ok(false)));
+        let user_deletion = args
+            .as_ref()
+            .filter(|args| args.takes(&ABANDON_KEYS))
+            .map(|args| if args.has(&ABANDON_KEYS) { KeyQuorums::Abandoned } else { KeyQuorums::Kept });
         let destination = word(&SERVER).and_then(|word| word.parse().ok());
         // `compareHSM` names its source. The commands that copy name their destination, and copy from the selected
         // server.
@@ -56,6 +65,7 @@ impl<'l> FailedCommand<'l> {
             key,
             user_refs: users.unwrap_or_default(),
             is_unshare,
+            user_deletion,
             destination,
             source,
         }

@@ -38,6 +38,7 @@ mod account;
 mod approvals;
 mod comparison;
 mod copying;
+mod deletion;
 mod failed_command;
 pub(super) mod forgotten_login;
 mod login;
@@ -57,8 +58,9 @@ pub(super) use self::owner::for_limited_server;
 use self::failed_command::FailedCommand;
 use self::remedy::{Remedy, remedy_for};
 use super::{COMMANDS, Intent, Session};
-use crate::tools::advice::store_failure_hint;
+use crate::tools::advice::{may_hide_obstacles, store_failure_hint};
 use client::cluster::ServerError;
+use protocol::Refusal;
 
 /// Shows the advice for the failure that has just been printed, and then any note that the command has left in
 /// `session.remark`. Returns whether anything was shown.
@@ -81,7 +83,7 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
     // If no server has failed, the cause may still be a server that has not proved that it belongs to the cluster.
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
-        ServerError::Refused(refusal) => for_remedy(session, &failed, remedy_for(refusal), &servers),
+        ServerError::Refused(refusal) => for_refusal(session, &failed, refusal, &servers),
         ServerError::Limited => owner::for_untrusted_server(session, *servers.first()?),
         // The next command reconnects by itself.
         ServerError::NotReached(_) | ServerError::Interrupted | ServerError::NoAnswer(_) => None,
@@ -97,6 +99,26 @@ fn first_failure(session: &Session<'_>) -> Option<(ServerError, Vec<usize>)> {
     let (_, first) = first_refusal.or_else(|| failures.first())?;
     let same = failures.iter().filter(|(_, failure)| failure == first).map(|(number, _)| *number).collect();
     Some(((*first).clone(), same))
+}
+
+/// Returns the advice for an HSM's error. `servers` are those that returned the error.
+fn for_refusal(
+    session: &mut Session<'_>,
+    failed: &FailedCommand<'_>,
+    refusal: Refusal,
+    servers: &[usize],
+) -> Option<String> {
+    let remedy = remedy_for(refusal);
+    let obstacles = if may_hide_obstacles(refusal) { deletion::for_obstacles(session, failed) } else { None };
+    match obstacles {
+        // An HSM checks the approvals first. A token expires, so it is the last thing to get.
+        Some(obstacles) if remedy == Remedy::Approvals => {
+            let lines = [obstacles].into_iter().chain(for_remedy(session, failed, remedy, servers));
+            Some(Vec::from_iter(lines).join("\n"))
+        }
+        Some(obstacles) => Some(obstacles),
+        None => for_remedy(session, failed, remedy, servers),
+    }
 }
 
 /// Returns the text of a remedy. `servers` are those that returned the error.

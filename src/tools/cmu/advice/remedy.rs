@@ -10,6 +10,8 @@ pub(super) const COPY_LOSES_DATA: &str = "On the destination, this key, a copy o
     To give up the data, the owner turns off decrypt on those keys, on both clusters: setAttribute <key-handle> 261 0\n\
     If that has been done on the source, copy those keys together with syncHSM, or copy a private key before its public key";
 
+pub(super) const ADD_APPROVER: &str = "Another CO has to register a key first: registerQuorumPubKey";
+
 /// The way to recover from an HSM error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Remedy {
@@ -33,7 +35,7 @@ pub(super) enum Remedy {
     MissingKey,
     /// On the destination of a copy, the key's handle belongs to another key.
     HandleTaken,
-    /// The owners of some keys have to share them with other users.
+    /// The owner of a key has to share it with another user.
     ShareFirst,
     /// Trusting a key, or copying a trusted key, would make data unreadable. The key's owner has to agree to that.
     GiveUpData,
@@ -63,12 +65,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
 
         R::InvalidHandle => Remedy::MissingKey,
         R::KeyAccessDenied => Line("Another CU owns this key. Only the owner can change it, or share it with you: shareKey"),
-        R::UserOwnsKeys => Line(
-            "List the keys first, with listKeys, since others may use them. Their owner deletes them with \
-             deleteKey -k HANDLE in key_mgmt_util. If the owner has left, a CO can take over the account with \
-             changePswd. The leaver's key for approvals then still works, so log in to the account and replace that key \
-             with registerQuorumPubKey.",
-        ),
+        R::UserOwnsKeys => Line("listKeys shows the keys. Their owner deletes them with deleteKey in key_mgmt_util"),
         R::KeyQuorumNeedsUser => Remedy::ShareFirst,
         R::KeyHasEncrypted => Remedy::GiveUpData,
         R::HandleAmbiguous => Line("compareHSM shows which servers have which key; to choose one, use server mode"),
@@ -82,7 +79,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         R::PublicKeyInvalid => Line("cloudhsm_mgmt_util sign --public-key writes the right file"),
         R::PublicKeyTaken => Line("Each user needs a key of their own: openssl genrsa -out <file> 2048"),
         R::NoMValue => Line("Only services 3 and 4 have an M value; a key's is set when the key is created"),
-        R::OfficerNeeded => Line("Another CO has to register a key first: registerQuorumPubKey"),
+        R::OfficerNeeded => Line(ADD_APPROVER),
         R::TooManyTokens => Line("delToken -all deletes all of your tokens"),
         R::TokenForeign | R::TokenGone | R::TokenOfAnother | R::TokenOfAnotherSession | R::TokenExpired => {
             Line("Get a new token in this session, and have it signed: getToken")

@@ -5,14 +5,13 @@ use std::slice;
 
 use super::copying::copy_users;
 use super::{FailedCommand, Session};
-use crate::tools::advice::format_needing_keys;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::compare::format_servers;
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
 use protocol::Refusal;
 use protocol::key::{DescribeKey, KeyClass, KeyDescription, KeyHandle, ReadAttributes};
-use protocol::user::{ListKeysNeeding, ListUsers, UserRow, UserType};
+use protocol::user::{ListUsers, UserRow, UserType};
 
 const AMBIGUOUS_ID: &str = "An ID means different users on different servers; give the users by name";
 
@@ -58,29 +57,18 @@ pub(super) fn diagnose(
     })
 }
 
-/// Names the keys whose quorum needs the user of a failed `deleteUser`, or the users of a failed `shareKey`.
+/// Names the key whose quorum needs the users of a failed `shareKey`.
 pub(super) fn for_needed_user(
-    session: &mut Session<'_>,
+    session: &Session<'_>,
     failed: &FailedCommand<'_>,
     servers: &[usize],
 ) -> Option<String> {
-    let Some((user_type, name)) = failed.type_and_name else {
-        let handle = failed.key?;
-        let owner = &session.server(*servers.first()?)?.login()?.name;
-        return Some(format!(
-            "Key {handle} of {} would have fewer users than its M value; first share it with another CU: shareKey \
-             {handle} <user> 1",
-            shown(owner)
-        ));
-    };
-
-    let replies = session.replies_without_fault_count(servers, ListKeysNeeding { name: name.to_owned() });
-    let keys = format_needing_keys(replies, |handle| handle.to_string());
+    let handle = failed.key?;
+    let owner = &session.server(*servers.first()?)?.login()?.name;
     Some(format!(
-        "Without {}, too few users could approve for {keys}\n\
-         Each owner first shares the key with another CU. To give up those approvals for good instead: {} -abandonKeys",
-        shown(name),
-        failed.line_for_user(user_type, name)
+        "Key {handle} of {} would have fewer users than its M value; first share it with another CU: shareKey \
+         {handle} <user> 1",
+        shown(owner)
     ))
 }
 

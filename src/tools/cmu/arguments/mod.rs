@@ -20,6 +20,7 @@ pub(super) const SOURCE_SERVER: Argument =
 pub(super) const SERVICE: Argument = Argument::word("service", Kind::Service);
 pub(super) const SHARING: Argument =
     Argument { what: "share/unshare key? 1/0", ..Argument::word("(share/unshare key?) 1/0", Kind::Number) };
+pub(super) const ABANDON_KEYS: Argument = Argument::switch("-abandonKeys").overriding();
 pub(super) const OUTPUT_FILE: Argument = Argument::word("output-file", Kind::File).optional();
 
 /// Parses the [`SERVICE`] argument.

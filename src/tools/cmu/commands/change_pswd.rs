@@ -25,7 +25,7 @@ failed logins, which unlocks the user. Users can change their own password, and 
 must not be logged in anywhere else.
 
 A key that the user has registered for approvals still works afterwards. To take over the account of someone who has
-left, also log in as that user, and replace the key with registerQuorumPubKey.
+left, use cloudhsm-cli user change-password --deregister-quorum true, which removes that key.
 
 Changing the PRECO's password on a new HSM makes that user a CO, and activates the HSM.
 

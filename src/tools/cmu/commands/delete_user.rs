@@ -1,11 +1,11 @@
 //! The `deleteUser` command.
 
 use crate::tools::cmu::arguments::rules::check_type;
-use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
+use crate::tools::cmu::arguments::{ABANDON_KEYS, USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
-use crate::tools::grammar::{Argument, Permission};
+use crate::tools::grammar::Permission;
 use protocol::Refusal;
 use protocol::user::{self, UserType};
 
@@ -22,7 +22,7 @@ them.
 
 A CU who owns keys cannot be deleted. Nor can a CU without whom a key would have fewer users than its M value: the
 key's owner must first share it with another CU. With -abandonKeys after the name, that CU is deleted anyway, and
-nobody can ever approve an operation that needs that M value.",
+nobody can ever approve an operation that needs that M value. After a refusal, a hint names all obstacles.",
     example: "deleteUser CU alice",
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |args| {
@@ -31,8 +31,6 @@ nobody can ever approve an operation that needs that M value.",
         Ok(Box::new(DeleteUser { type_word, name, abandons_keys: args.has(&ABANDON_KEYS) }))
     },
 };
-
-const ABANDON_KEYS: Argument = Argument::switch("-abandonKeys").overriding();
 
 struct DeleteUser {
     type_word: String,

@@ -11,7 +11,7 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::ui::sanitize::shown;
 use client::cluster::PreparedRequest;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
-use protocol::key_summary::{KeySummaries, KeySummary, SummarizeKeys};
+use protocol::key_summary::{KeyQuorum, KeySummaries, KeySummary, SummarizeKeys};
 use protocol::user::{ListUsers, UserId, UserRow};
 
 pub(super) static COMMAND: Command = Command {
@@ -21,9 +21,11 @@ pub(super) static COMMAND: Command = Command {
     summary: "List keys with their labels, owners and sharing",
     description: "\
 Shows one table for all servers, or in server mode for the selected one. Each row has a key's handle, type, owner
-and label, the users it is shared with, and the servers that lack it. A key that differs between servers has one row
-for each version. With a word, only keys whose labels contain it are shown. User names are in lower case, also with
---output json, whereas listUsers shows them as they were created.
+and label, the users it is shared with, and the servers that lack it. If a listed key has a quorum, a column shows
+its M values. A key that differs between servers has one row for each version.
+
+A word selects the keys whose labels contain it, and the keys that a CU of that name owns or shares. User names are
+in lower case, also with --output json, whereas listUsers shows them as they were created.
 
 A CU sees their own keys, keys shared with them, and public keys; a CO sees all keys. Session keys are not listed.
 AWS's CMU does not have this command.",
@@ -34,7 +36,8 @@ AWS's CMU does not have this command.",
 
 const WORD: Argument = Argument::word("word", Kind::Text).optional();
 
-const COLUMN_COUNT: usize = 6;
+/// The headings of the columns before the label.
+const HEADINGS: [&str; 5] = ["Handle", "Type", "Owner", "Shared with", "Missing on"];
 
 struct ListKeys {
     word: Option<String>,
@@ -65,11 +68,6 @@ impl Action for ListKeys {
             session.tally.add_json_field("keys", || rows.iter().map(KeyRow::json_data).collect());
             session.console.list(&format_table(&key_table.servers, &rows));
             warn_of_unseen_keys(session, &key_table.servers, &rows);
-            if rows.is_empty() && self.word.is_some() && session.console.audience().screen.is_some() {
-                session
-                    .console
-                    .hint("The word is sought in labels only. Omit it to see all keys with their owners.");
-            }
         }
 
         for (number, failure) in &failures {
@@ -114,6 +112,7 @@ struct KeyVersion {
     label: String,
     owner: String,
     shared_with: BTreeSet<String>,
+    quorum: Option<KeyQuorum>,
 }
 
 /// One row of the table.
@@ -135,11 +134,12 @@ impl KeyTable {
         let names: HashMap<u32, &str> = users.iter().map(|user| (user.id.0, user.name.as_str())).collect();
         let name_of =
             |id: UserId| names.get(&id.0).map_or_else(|| id.to_string(), |name| name.to_ascii_lowercase());
-        for KeySummary { handle, identity, class, key_type, label, owner, shared_with, pair: _ } in
+        for KeySummary { handle, identity, class, key_type, label, owner, shared_with, quorum, pair: _ } in
             pages.into_iter().flat_map(|page| page.keys)
         {
             let shared_with = shared_with.into_iter().map(name_of).collect();
-            let version = KeyVersion { identity, class, key_type, label, owner: name_of(owner), shared_with };
+            let version =
+                KeyVersion { identity, class, key_type, label, owner: name_of(owner), shared_with, quorum };
             let versions = self.keys.entry(handle).or_default();
             match versions.iter_mut().find(|(known, _)| *known == version) {
                 Some((_, servers)) => servers.push(number),
@@ -148,13 +148,16 @@ impl KeyTable {
         }
     }
 
-    /// Returns the rows of the keys whose labels contain a word, ignoring letter case. If one version of a handle
-    /// matches, all of its versions get a row.
+    /// Returns the rows of the keys that have a word in their label, or as the name of one of their users. Letter
+    /// case is ignored. If one version of a handle matches, all of its versions get a row.
     fn rows(&self, word: &str) -> Vec<KeyRow<'_>> {
         let word = word.to_lowercase();
         let mut rows = Vec::new();
         for (handle, versions) in &self.keys {
-            if !versions.iter().any(|(key, _)| key.label.to_lowercase().contains(&word)) {
+            if !versions
+                .iter()
+                .any(|(key, _)| key.label.to_lowercase().contains(&word) || key.has_user(&word))
+            {
                 continue;
             }
             for (key, servers) in versions {
@@ -174,13 +177,18 @@ impl KeyTable {
 impl KeyVersion {
     /// Returns whether an HSM lists this key for the CU who has this name, in lowercase.
     fn is_visible_to(&self, name: &str) -> bool {
-        self.class == KeyClass::Public || self.owner == name || self.shared_with.contains(name)
+        self.class == KeyClass::Public || self.has_user(name)
+    }
+
+    /// Returns whether the CU who has this name, in lowercase, owns or shares the key.
+    fn has_user(&self, name: &str) -> bool {
+        self.owner == name || self.shared_with.contains(name)
     }
 }
 
 impl KeyRow<'_> {
-    /// Returns the row's cells. The label comes last, so that its text cannot be mistaken for another column.
-    fn cells(&self) -> [String; COLUMN_COUNT] {
+    /// Returns the cells below the [`HEADINGS`].
+    fn cells(&self) -> [String; HEADINGS.len()] {
         let or_dash = |text: String| if text.is_empty() { "-".to_owned() } else { shown(&text).into_owned() };
         let class = match self.key.class {
             KeyClass::Secret => String::new(),
@@ -197,12 +205,18 @@ impl KeyRow<'_> {
             or_dash(self.key.owner.clone()),
             or_dash(Vec::from_iter(self.key.shared_with.iter().map(String::as_str)).join(",")),
             or_dash(format_ranges(self.missing.iter().copied())),
-            shown(&self.key.label).into_owned(),
         ]
     }
 
+    fn quorum_cell(&self) -> String {
+        match self.key.quorum {
+            Some(KeyQuorum { to_use, to_manage }) => format!("use {to_use}, manage {to_manage}"),
+            None => "-".to_owned(),
+        }
+    }
+
     fn json_data(&self) -> Value {
-        json!({
+        let mut data = json!({
             "handle": self.handle.0,
             "type": type_name(self.key.key_type),
             "class": class_name(self.key.class),
@@ -211,7 +225,11 @@ impl KeyRow<'_> {
             "shared_with": self.key.shared_with,
             "servers": self.servers,
             "missing_on": self.missing,
-        })
+        });
+        if let (Some(fields), Some(quorum)) = (data.as_object_mut(), self.key.quorum) {
+            fields.insert("m_values".to_owned(), json!({ "use": quorum.to_use, "manage": quorum.to_manage }));
+        }
+        data
     }
 }
 
@@ -224,16 +242,21 @@ fn format_table(servers: &[usize], rows: &[KeyRow<'_>]) -> String {
     }
 
     text.push('\n');
-    let header = ["Handle", "Type", "Owner", "Shared with", "Missing on", "Label"].map(str::to_owned);
-    let lines: Vec<_> = [header].into_iter().chain(rows.iter().map(KeyRow::cells)).collect();
+    let has_quorum = rows.iter().any(|row| row.key.quorum.is_some());
+    // The label comes last, so that its text cannot be mistaken for another column.
+    let line = |cells: [String; HEADINGS.len()], quorum: String, label: &str| {
+        (Vec::from_iter(cells.into_iter().chain(has_quorum.then_some(quorum))), shown(label).into_owned())
+    };
+    let mut lines = vec![line(HEADINGS.map(str::to_owned), "M values".to_owned(), "Label")];
+    lines.extend(rows.iter().map(|row| line(row.cells(), row.quorum_cell(), &row.key.label)));
 
-    let mut widths = [0; COLUMN_COUNT];
-    for cells in &lines {
+    let mut widths = [0; HEADINGS.len() + 1];
+    for (cells, _) in &lines {
         widths.iter_mut().zip(cells).for_each(|(width, cell)| *width = cell.len().max(*width));
     }
 
-    for [columns @ .., label] in &lines {
-        for (cell, width) in columns.iter().zip(widths) {
+    for (cells, label) in &lines {
+        for (cell, width) in cells.iter().zip(widths) {
             text.push_str(&format!("{cell:width$}  "));
         }
         if label.is_empty() {

@@ -73,7 +73,7 @@ impl Data for protocol::key_properties::KeyProperties {}
 impl Data for protocol::amendment::KeyDetails {}
 impl Data for Vec<KeyRef> {}
 impl Data for Vec<protocol::key_summary::KeySummary> {}
-impl Data for Vec<protocol::user::NeedingKey> {}
+impl Data for protocol::obstacles::Obstacles {}
 
 // The commands that request these report an aggregated result instead.
 impl Data for UserFingerprints {}
