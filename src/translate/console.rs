@@ -4,6 +4,7 @@
 //! records a *gap*: the reason, which becomes a TODO in the new script. A session that uses `syncUser` or `syncKey` is
 //! taken to span clusters, so its new lines name their cluster.
 
+use super::key_word::IfUnknown;
 use super::line::Line;
 use super::source::Command;
 use super::state::{Origin, PasswordUse, State};
@@ -114,7 +115,8 @@ fn read_only(name: &str, words: &Words<'_>, state: &mut State) -> Option<Vec<Lin
             Line::new("key list").with("--max-items", ALL_KEYS)
         }
         "getKeyInfo" | "getAttribute" => {
-            state.with_key_filter(Line::new("key list --verbose"), "--filter", words.key("key-handle"))
+            let key = words.key("key-handle").or_else(IfUnknown::ListAll);
+            state.with_key_filter(Line::new("key list --verbose"), "--filter", key)
         }
         _ => return None,
     };
@@ -204,14 +206,14 @@ fn set_attribute(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     let Some(name) = attribute(words.required("attribute-id")) else {
         return state.record_gap(no_translation_reason("setAttribute"));
     };
-    let key @ (handle, _) = words.key("key-handle");
+    let key = words.key("key-handle").or_else(IfUnknown::Gap);
     let line = state.with_key_filter(Line::new("key set-attribute"), "--filter", key).with("--name", &name);
     if name == "label" {
         // Later lines select a key that the script has created by its label, which must be current and unique. So
         // record the new label. For a key from before the script, it goes into `state.setup`, whose words count as
         // labels in use.
-        if let Some(key) = state.created_key_index(handle).and_then(|at| state.keys.get_mut(at)) {
-            words.text("value").clone_into(&mut key.label);
+        if let Some(created) = state.created_key(key) {
+            words.text("value").clone_into(&mut created.label);
         } else {
             state.setup.extend([" ", words.text("value"), " "]);
         }

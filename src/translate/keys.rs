@@ -8,23 +8,21 @@
 //! names.
 
 use super::console::{ALL_KEYS, get_token, log_in};
+use super::key_word::{IfUnknown, KeyWord};
 use super::line::Line;
 use super::source::Command;
 use super::state::{PasswordUse, State};
 use super::words::Words;
 use super::{Rewrite, no_translation_reason};
+use crate::tools::cli::class_name;
 use crate::ui::hex;
 use key_file::{public_key, type_of_public};
+use protocol::key::KeyClass::{self, Private, Public, Secret};
 use protocol::key::KeyType;
 use protocol::key_id;
 use protocol::user::UserType;
 
-// The names that `cloudhsm-cli` has for the classes of keys.
-const SECRET: &str = "secret-key";
-const PUBLIC: &str = "public-key";
-const PRIVATE: &str = "private-key";
-
-// The numbers that `key_mgmt_util` has for those classes.
+// The numbers that `key_mgmt_util` has for the classes of keys.
 const PUBLIC_NUMBER: &str = "2";
 const PRIVATE_NUMBER: &str = "3";
 const SECRET_NUMBER: &str = "4";
@@ -35,9 +33,7 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         words.ignore_rest();
         vec![Line::new(line)]
     };
-    // Completes a line with a filter for the key whose handle follows `handle_flag`, as in `-k 7`.
-    let mut for_key =
-        |line: Line, handle_flag| vec![state.with_key_filter(line, "--filter", words.key(handle_flag))];
+    let mut for_key = |line: Line, key| vec![state.with_key_filter(line, "--filter", key)];
 
     Rewrite::Same(match name {
         "help" | "listAttributes" | "listECCCurveIds" | "loginStatus" => {
@@ -49,10 +45,12 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
         "listUsers" | "getLoginFailureCount" => without_arguments("user list"),
         "getHSMInfo" => without_arguments("cluster hsm-info"),
         "listTokens" => without_arguments("quorum token-sign list"),
-        "findSingleKey" | "getKeyInfo" => for_key(Line::new("key list --verbose"), "-k"),
+        "findSingleKey" | "getKeyInfo" => {
+            for_key(Line::new("key list --verbose"), words.key("-k").or_else(IfUnknown::ListAll))
+        }
         "getAttribute" => {
             words.ignore_rest();
-            for_key(Line::new("key list --verbose"), "-o")
+            for_key(Line::new("key list --verbose"), words.key("-o").or_else(IfUnknown::ListAll))
         }
         "exportPubKey" | "getCaviumPrivKey" => {
             let encoding = if name == "exportPubKey" { "pem" } else { "reference-pem" };
@@ -60,18 +58,18 @@ pub(super) fn rule(name: &str, words: &Words<'_>, command: &Command, state: &mut
                 Line::new("key generate-file")
                     .with("--encoding", encoding)
                     .with("--path", words.text("-out")),
-                "-k",
+                words.key("-k").or_else(IfUnknown::NameClass),
             )
         }
         // Attribute 1 is `OBJ_ATTR_TOKEN`, and its new value is typed at a prompt. The value 1 turns a session key into
         // a token key.
-        "setAttribute" if words.required("-a") == "1" && command.inputs == ["1"] => {
-            for_key(Line::new("key set-attribute --name token --value true"), "-o")
-        }
+        "setAttribute" if words.required("-a") == "1" && command.inputs == ["1"] => for_key(
+            Line::new("key set-attribute --name token --value true"),
+            words.key("-o").or_else(IfUnknown::Gap),
+        ),
         "deleteKey" => {
-            let lines = for_key(Line::new("key delete"), "-k");
-            if let Some(key) = state.created_key_index(words.text("-k")).and_then(|at| state.keys.get_mut(at))
-            {
+            let lines = for_key(Line::new("key delete"), words.key("-k"));
+            if let Some(key) = state.created_key(words.key("-k")) {
                 key.is_deleted = true;
             }
             lines
@@ -92,13 +90,13 @@ fn other_command(name: &str, words: &Words<'_>, command: &Command, state: &mut S
         "findKey" => return find_key(words, state),
         "wrapKey" => return wrap_key(words, state),
         "sign" | "verify" => return sign_or_verify(name, words, state),
-        "genSymKey" => (&[SECRET], generate_symmetric(words, state)),
+        "genSymKey" => (&[Secret], generate_symmetric(words, state)),
         "genRSAKeyPair" => {
             let line = Line::new("key generate-asymmetric-pair rsa")
                 .with("--modulus-size-bits", words.required("-m"));
             let line = line.with("--public-exponent", words.required("-e"));
             (
-                &[PUBLIC, PRIVATE],
+                &[Public, Private],
                 generate_pair(
                     line,
                     [&["encrypt", "verify", "wrap"], &["decrypt", "sign", "unwrap"]],
@@ -110,14 +108,14 @@ fn other_command(name: &str, words: &Words<'_>, command: &Command, state: &mut S
         "genECCKeyPair" => match curve(words.required("-i")) {
             Some(curve) => {
                 let line = Line::new("key generate-asymmetric-pair ec").with("--curve", curve);
-                (&[PUBLIC, PRIVATE], generate_pair(line, [&["verify"], &["sign"]], words, state))
+                (&[Public, Private], generate_pair(line, [&["verify"], &["sign"]], words, state))
             }
-            None => (&[PUBLIC, PRIVATE], state.record_gap("cloudhsm-cli has no keys on this curve")),
+            None => (&[Public, Private], state.record_gap("cloudhsm-cli has no keys on this curve")),
         },
-        "importPubKey" => (&[PUBLIC], import_public_key(words, state)),
+        "importPubKey" => (&[Public], import_public_key(words, state)),
         "unWrapKey" => {
             let is_private_key = words.value("-kc") == Some(PRIVATE_NUMBER);
-            (if is_private_key { &[PRIVATE] } else { &[SECRET] }, unwrap_key(words, state))
+            (if is_private_key { &[Private] } else { &[Secret] }, unwrap_key(words, state))
         }
         _ => return state.record_gap(no_translation_reason(name)),
     };
@@ -156,18 +154,18 @@ const PRIVATE_QUORUM: [&str; 2] = ["--manage-private-key-quorum-value", "--use-p
 
 /// Returns the attributes of a new key, with each of the `uses` set to true. The uses are spelled out because the old
 /// tool allows them by default, and `cloudhsm-cli` does not.
-fn attributes(uses: &[&str], class: &str, words: &Words<'_>, state: &mut State) -> Vec<String> {
+fn attributes(uses: &[&str], class: KeyClass, words: &Words<'_>, state: &mut State) -> Vec<String> {
     let mut attributes: Vec<String> = uses.iter().map(|name| format!("{name}=true")).collect();
     if let Some(id) = words.value("-id") {
         attributes.push(id_attribute(id));
         state.note =
             Some("cloudhsm-cli accepts an id that is in use, so a second run creates a duplicate key");
     }
-    if class != PUBLIC && words.has("-nex") {
+    if class != Public && words.has("-nex") {
         attributes.push("extractable=false".to_owned());
     }
     // The old tool's secret keys cannot sign or verify, whereas those of `cloudhsm-cli` can by default.
-    if class == SECRET {
+    if class == Secret {
         attributes.extend(["sign=false", "verify=false"].map(str::to_owned));
     }
     attributes
@@ -185,7 +183,7 @@ fn generate_symmetric(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     };
     let line = Line::new("key generate-symmetric").and([kind]).with("--label", words.text("-l"));
     let line = line.with("--key-length-bytes", words.required("-s")).and(["--attributes"]);
-    with_key_options(line.and(attributes(uses, SECRET, words, state)), words, state, QUORUM)
+    with_key_options(line.and(attributes(uses, Secret, words, state)), words, state, QUORUM)
 }
 
 /// Completes a line that generates a key pair, with the labels, attributes and options of both keys.
@@ -196,9 +194,9 @@ fn generate_pair(
     state: &mut State,
 ) -> Vec<Line> {
     let line = line.with("--public-label", words.text("-l")).with("--private-label", words.text("-l"));
-    let line = line.and(["--public-attributes"]).and(attributes(public_uses, PUBLIC, words, state));
+    let line = line.and(["--public-attributes"]).and(attributes(public_uses, Public, words, state));
     with_key_options(
-        line.and(["--private-attributes"]).and(attributes(private_uses, PRIVATE, words, state)),
+        line.and(["--private-attributes"]).and(attributes(private_uses, Private, words, state)),
         words,
         state,
         PRIVATE_QUORUM,
@@ -214,7 +212,8 @@ fn lookup(number: &str, names: &[(&str, &'static str)]) -> Option<&'static str> 
 }
 
 fn find_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let classes = [(PUBLIC_NUMBER, PUBLIC), (PRIVATE_NUMBER, PRIVATE), (SECRET_NUMBER, SECRET)];
+    let classes = [(PUBLIC_NUMBER, Public), (PRIVATE_NUMBER, Private), (SECRET_NUMBER, Secret)]
+        .map(|(number, class)| (number, class_name(class)));
     let types =
         [("0", "rsa"), ("1", "dsa"), ("3", "ec"), ("16", "generic-secret"), ("21", "des3"), ("31", "aes")];
     let mut conditions = Vec::new();
@@ -257,12 +256,12 @@ fn import_public_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
     vec![
         line.with("--key-type-class", class)
             .and(["--attributes"])
-            .and(attributes(uses, PUBLIC, words, state)),
+            .and(attributes(uses, Public, words, state)),
     ]
 }
 
-/// Starts a wrap or unwrap line with the mechanism and its options.
-fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option<Line> {
+/// Starts a wrap or unwrap line with the mechanism and its options. Also returns the wrapping key.
+fn with_mechanism<'w>(command: &str, words: &Words<'w>, state: &mut State) -> Option<(Line, KeyWord<'w>)> {
     if !words.has("-noheader") {
         state.record_gap(
             "cloudhsm-cli neither writes nor reads a header with the key's attributes, as with -noheader",
@@ -285,38 +284,43 @@ fn with_mechanism(command: &str, words: &Words<'_>, state: &mut State) -> Option
     };
 
     let line = Line::new(command).and([name]);
+    let key = words.key("-w");
+    let rsa_key = key.or_else(IfUnknown::NameClass);
+    // The label of a pair suits no AES mechanism, in the old tool or in the new one.
+    let aes_key = KeyWord { class_in_pair: None, ..key };
     Some(match name {
         "rsa-aes" | "rsa-oaep" => {
             let hashes = [("3", "sha256"), ("4", "sha384"), ("5", "sha512"), ("6", "sha224")];
             let hash = words.value("-t").and_then(|number| lookup(number, &hashes)).unwrap_or("sha1");
-            line.with("--hash-function", hash).with("--mgf", &format!("mgf1-{hash}"))
+            (line.with("--hash-function", hash).with("--mgf", &format!("mgf1-{hash}")), rsa_key)
         }
+        "rsa-pkcs" => (line, rsa_key),
         "cloudhsm-aes-gcm" => {
             let bytes = words.value("-tag_size").and_then(|bytes| bytes.parse::<u32>().ok()).unwrap_or(16);
-            line.with("--tag-length-bits", &bytes.saturating_mul(8).to_string())
+            (line.with("--tag-length-bits", &bytes.saturating_mul(8).to_string()), aes_key)
         }
-        _ => line,
+        _ => (line, aes_key),
     })
 }
 
 fn wrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let Some(line) = with_mechanism("key wrap", words, state) else { return Vec::new() };
+    let Some((line, wrapping_key)) = with_mechanism("key wrap", words, state) else { return Vec::new() };
     let line = state.with_key_filter(line, "--payload-filter", words.key("-k"));
-    vec![state.with_key_filter(line, "--wrapping-filter", words.key("-w")).with("--path", words.text("-out"))]
+    vec![state.with_key_filter(line, "--wrapping-filter", wrapping_key).with("--path", words.text("-out"))]
 }
 
 fn unwrap_key(words: &Words<'_>, state: &mut State) -> Vec<Line> {
-    let Some(line) = with_mechanism("key unwrap", words, state) else { return Vec::new() };
+    let Some((line, wrapping_key)) = with_mechanism("key unwrap", words, state) else { return Vec::new() };
     // `-kt` is the key's type, and `-kc` is its class.
     let (kind, class, uses): (_, _, &[_]) = match (words.value("-kt"), words.value("-kc")) {
-        (Some("0"), Some(PRIVATE_NUMBER)) => ("rsa-private", PRIVATE, &["decrypt", "sign", "unwrap"]),
-        (Some("3"), Some(PRIVATE_NUMBER)) => ("ec-private", PRIVATE, &["sign"]),
-        (Some("16"), Some(SECRET_NUMBER)) => ("generic-secret", SECRET, &[]),
-        (Some("21"), Some(SECRET_NUMBER)) => ("des3", SECRET, &["encrypt", "decrypt"]),
-        (Some("31"), Some(SECRET_NUMBER)) => ("aes", SECRET, &["encrypt", "decrypt", "wrap", "unwrap"]),
+        (Some("0"), Some(PRIVATE_NUMBER)) => ("rsa-private", Private, &["decrypt", "sign", "unwrap"]),
+        (Some("3"), Some(PRIVATE_NUMBER)) => ("ec-private", Private, &["sign"]),
+        (Some("16"), Some(SECRET_NUMBER)) => ("generic-secret", Secret, &[]),
+        (Some("21"), Some(SECRET_NUMBER)) => ("des3", Secret, &["encrypt", "decrypt"]),
+        (Some("31"), Some(SECRET_NUMBER)) => ("aes", Secret, &["encrypt", "decrypt", "wrap", "unwrap"]),
         _ => return state.record_gap("--key-type-class must name the type of the key"),
     };
-    let line = state.with_key_filter(line, "--filter", words.key("-w")).with("--data-path", words.text("-f"));
+    let line = state.with_key_filter(line, "--filter", wrapping_key).with("--data-path", words.text("-f"));
     let line = line.with("--label", words.text("-l")).with("--key-type-class", kind).and(["--attributes"]);
     with_key_options(line.and(attributes(uses, class, words, state)), words, state, QUORUM)
 }
@@ -337,7 +341,11 @@ fn sign_or_verify(name: &str, words: &Words<'_>, state: &mut State) -> Vec<Line>
         _ => ("ecdsa", mechanism.checked_sub(15).and_then(|index| ecdsa_hashes.get(index))),
     };
     let Some((hash, salt_length)) = hash else { return state.record_gap(no_translation_reason(name)) };
-    let line = state.with_key_filter(Line::new("crypto").and([name, kind]), "--key-filter", words.key("-k"));
+    let line = state.with_key_filter(
+        Line::new("crypto").and([name, kind]),
+        "--key-filter",
+        words.key("-k").or_else(IfUnknown::NameClass),
+    );
     let mut line = line.with("--hash-function", hash).with("--data-path", words.text("-f"));
     if kind == "rsa-pkcs-pss" {
         line = line.with("--mgf", &format!("mgf1-{hash}")).with("--salt-length", salt_length);

@@ -30,11 +30,6 @@ pub(crate) struct Line {
 }
 
 impl Line {
-    /// Returns whether the words so far include this text.
-    pub(super) fn has(&self, text: &str) -> bool {
-        self.words.join(" ").contains(text)
-    }
-
     /// Creates a line from space-separated words.
     pub(super) fn new(words: &str) -> Self {
         Self { words: words.split(' ').map(str::to_owned).collect(), guards: Vec::new() }

@@ -47,6 +47,8 @@
 //! text), or from a *trial run* of the old script on a development cluster.
 
 mod console;
+mod key_filter;
+mod key_word;
 mod keys;
 mod line;
 mod output;
@@ -243,7 +245,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
         let name = session.tool.command(&command.line);
         let earlier_passwords = state.passwords.len();
         let server = state.selected_server;
-        state.learn_users(&command.observed);
+        state.learn(&command.observed);
         let new = match session.tool {
             _ if command.is_comment() => Rewrite::Same(Vec::new()),
             _ if has_quit => Rewrite::Needless("the session has ended before it"),

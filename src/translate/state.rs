@@ -52,7 +52,7 @@ pub(super) struct CreatedKey {
     /// The key's handle in the old script, if a saved session or a trial run has shown it.
     pub(super) handle: Option<u32>,
     pub(super) label: String,
-    pub(super) class: &'static str,
+    pub(super) class: KeyClass,
     pub(super) owner: Option<User>,
     pub(super) is_deleted: bool,
 }
@@ -79,6 +79,10 @@ pub(super) struct State {
     /// The marker of each password that a user is given or logs in with, in order.
     pub(super) passwords: Vec<(User, String)>,
     pub(super) keys: Vec<CreatedKey>,
+    /// The label and the class of each key whose label was in the current command in a trial run.
+    pub(super) keys_in_trial: Vec<(String, KeyClass)>,
+    /// The labels that have been taken to be one key's, with a warning.
+    pub(super) assumed_labels: BTreeSet<String>,
     /// The users that must exist beforehand, with the password if the script logs in with it.
     pub(super) assumed_users: Vec<(User, Option<String>)>,
     /// The key handles that must exist beforehand, each with the user who uses it.
@@ -102,7 +106,7 @@ pub(super) struct State {
     pub(super) needs_trial_run: bool,
 }
 
-const HOW_TO_RESOLVE: &str =
+pub(super) const HOW_TO_RESOLVE: &str =
     "translate a saved session or a command log, or give a --setup on which the script succeeds";
 
 impl State {
@@ -224,8 +228,9 @@ impl State {
         Place { config: self.config.clone(), server: self.selected_server }
     }
 
-    /// Records the users that were seen with the current command.
-    pub(super) fn learn_users(&mut self, observed: &Observed) {
+    /// Records the users and keys that were seen with the current command.
+    pub(super) fn learn(&mut self, observed: &Observed) {
+        self.keys_in_trial.clone_from(&observed.keys_in_trial);
         self.users.on_hsms.extend(observed.users_in_trial.clone());
         for row in &observed.listed_users {
             let place = Place { server: row.server.or(self.selected_server), ..self.place() };
@@ -281,88 +286,15 @@ impl State {
     }
 
     /// Records the keys that a command creates, one for each of the `classes`.
-    pub(super) fn record_new_keys(&mut self, classes: &[&'static str], label: &str, command: &Command) {
+    pub(super) fn record_new_keys(&mut self, classes: &[KeyClass], label: &str, command: &Command) {
         let handles = command.observed.handles.iter().copied().map(Some).chain(std::iter::repeat(None));
         self.keys.extend(classes.iter().zip(handles).map(|(class, handle)| CreatedKey {
             handle,
             label: label.to_owned(),
-            class,
+            class: *class,
             owner: self.login.clone(),
             is_deleted: false,
         }));
-    }
-
-    /// Returns the index of the key that the script has created with this handle.
-    pub(super) fn created_key_index(&self, handle: &str) -> Option<usize> {
-        let handle = handle.parse().ok()?;
-        self.keys.iter().rposition(|key| key.handle == Some(handle))
-    }
-
-    /// Returns whether a label is known to be that of a pair: the script has created the pair, or the new line works
-    /// only with an asymmetric key.
-    fn is_pair(&self, line: &Line, option: &str, label: &str) -> bool {
-        self.keys.iter().any(|key| key.label == label && key.class == "private-key")
-            || ["crypto sign", "crypto verify", "--encoding pem", "reference-pem"]
-                .iter()
-                .any(|it| line.has(it))
-            || (option != "--payload-filter" && line.has("wrap rsa"))
-    }
-
-    /// Appends `option` and a filter that selects the key with this handle or label.
-    ///
-    /// An existing key is selected by its handle, as in `key-reference=0x7`. A key that the script creates gets a
-    /// different handle in the new script, so it is selected by its label and class, as in
-    /// `attr.label=kek attr.class=secret-key`.
-    pub(super) fn with_key_filter(
-        &mut self,
-        line: Line,
-        option: &str,
-        (handle, in_pair): (&str, Option<KeyClass>),
-    ) -> Line {
-        if is_label(handle) && expansions(handle).next().is_none() {
-            // Without a class, `cloudhsm-cli` refuses a label that two keys have.
-            let class = in_pair.filter(|_| self.is_pair(&line, option, handle)).map(|class| {
-                if class == KeyClass::Public { "attr.class=public-key" } else { "attr.class=private-key" }
-            });
-            return line.and([option.to_owned(), format!("attr.label={handle}")]).and(class);
-        }
-        if let Some(CreatedKey { label, class, is_deleted, .. }) =
-            self.created_key_index(handle).and_then(|at| self.keys.get(at))
-        {
-            let line =
-                line.and([option.to_owned(), format!("attr.label={label}"), format!("attr.class={class}")]);
-            let keys_with_label = self
-                .keys
-                .iter()
-                .filter(|key| !key.is_deleted && key.label == *label && key.class == *class)
-                .count();
-            if *is_deleted {
-                self.record_gap(format!("key {handle} was deleted before"));
-            } else if keys_with_label > 1 || self.setup.split([' ', '=', '\n']).any(|word| word == label) {
-                self.record_gap(format!(
-                    "key {handle} is one of several with its label, so no filter selects it"
-                ));
-            }
-            return line;
-        }
-
-        if self.assumed_keys.iter().all(|(assumed, _)| assumed != handle) {
-            // If the script has created a key whose handle is unknown, a literal handle may mean that key. A handle in
-            // a variable is taken to mean an existing key.
-            let is_literal = expansions(handle).next().is_none();
-            if is_literal && self.keys.iter().any(|key| key.handle.is_none()) {
-                self.needs_trial_run = true;
-                self.record_gap(format!(
-                    "key {handle} may be one that this script creates: {HOW_TO_RESOLVE}"
-                ));
-            } else {
-                self.assumed_keys.push((handle.to_owned(), self.login.clone()));
-            }
-        }
-
-        let reference =
-            handle.parse::<u32>().map_or_else(|_| handle.to_owned(), |handle| format!("{handle:#x}"));
-        line.and([option.to_owned(), format!("key-reference={reference}")])
     }
 }
 

@@ -32,9 +32,11 @@ pub(super) fn old_only_failure(
     let (is_ruled_out, case) = match name {
         _ if SAME_FAILURES.split_ascii_whitespace().any(|listed| listed == name) => return None,
         "findSingleKey" | "getKeyInfo" | "getAttribute" => {
-            let key = state
-                .created_key_index(&given(&["key-handle", "-k", "-o"]))
-                .and_then(|at| state.keys.get(at));
+            let word = ["key-handle", "-k", "-o"]
+                .into_iter()
+                .find(|name| words.has(name))
+                .map(|name| words.key(name));
+            let key = word.and_then(|word| state.keys.get(state.created_key_index(word)?));
             let owner = key.and_then(|key| key.owner.as_ref());
             // Only a key that the current user has created in this script is known to exist.
             let is_own_key = owner.zip(login).is_some_and(|(owner, login)| is_same_user(owner, login));

@@ -5,11 +5,10 @@
 
 use std::cell::RefCell;
 
+use super::key_word::{IfUnknown, KeyWord};
 use super::variable::has_variable;
 use crate::tools::grammar::{Argument, Kind, attribute_number};
-use crate::tools::sdk3::class_in_pair;
 use protocol::attribute::Attribute;
-use protocol::key::KeyClass;
 use protocol::user::UserType;
 
 /// A command's arguments by their declared names, with a record of which ones the rule has read.
@@ -50,11 +49,12 @@ impl<'a> Words<'a> {
         self.find(name).flatten().unwrap_or_default()
     }
 
-    /// Like [`text`](Self::text), for a handle or a label. Also returns the key that the label of a pair stands for.
-    pub(super) fn key(&self, wanted: &'static str) -> (&'a str, Option<KeyClass>) {
+    /// Like [`text`](Self::text), for a handle or a label.
+    pub(super) fn key(&self, wanted: &'static str) -> KeyWord<'a> {
         let values = self.given.iter().filter_map(|(argument, value)| Some((*argument, (*value)?)));
         let argument = self.given.iter().find(|(argument, _)| name(argument) == wanted);
-        (self.text(wanted), argument.and_then(|(argument, _)| class_in_pair(argument, values)))
+        let class_in_pair = argument.and_then(|(argument, _)| argument.of_pair.class(values));
+        KeyWord { text: self.text(wanted), class_in_pair, if_unknown: IfUnknown::Warn }
     }
 
     /// Marks all arguments except files as read. This suits a read-only command, whose remaining arguments only select

@@ -68,12 +68,12 @@ impl Session<'_> {
         let parsed =
             ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
         let typed = Typed { arguments, parsed };
-        if !typed.has_names(false) {
+        if !typed.has_labels() {
             return Ok(None);
         }
         let scope = self.scope();
         self.reconnect(&scope);
-        typed.resolve(&mut self.core, &scope, false)
+        typed.resolve(&mut self.core, &scope, None)
     }
 
     /// Explains how to leave limited commands mode, if the session has started in it. A server is in that mode while it

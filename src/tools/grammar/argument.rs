@@ -1,5 +1,6 @@
 //! The declaration of a command's argument.
 
+use super::KeyOfPair;
 use crate::ui::PROMPTED;
 use protocol::user::UserType;
 
@@ -22,19 +23,6 @@ pub struct Argument {
     pub instead: &'static [Self],
     /// For a key's argument, the key that it takes if its value is the label of a pair.
     pub(crate) of_pair: KeyOfPair,
-}
-
-/// The key that the label of a pair stands for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum KeyOfPair {
-    Private,
-    Public,
-    /// The key for which the command's attribute means something.
-    OfAttribute,
-    /// The key must not be guessed, so the label is refused.
-    Neither,
-    /// The argument is a list, in which a label stands for all of its keys.
-    Both,
 }
 
 /// The kind of an argument's value, which determines completion and redaction.

@@ -10,6 +10,7 @@ mod attribute_name;
 mod complete;
 mod completion_data;
 mod hint;
+mod key_word;
 mod lookup;
 mod parsed_args;
 mod redact;
@@ -20,11 +21,11 @@ mod walk;
 
 pub(crate) use crate::ui::PROMPTED;
 pub use argument::{Argument, Kind};
-pub(crate) use argument::{KeyOfPair, Need, PROMPT};
+pub(crate) use argument::{Need, PROMPT};
 pub(crate) use attribute_name::attribute_number;
 pub use completion_data::CompletionData;
+pub(crate) use key_word::{KeyOfPair, handle_range, is_label, is_label_in_list};
 pub(crate) use lookup::{LookupError, nearest};
-pub(crate) use parsed_args::is_label;
 pub(crate) use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
@@ -169,7 +170,7 @@ impl<A: ?Sized> Table<A> {
         let is_unabbreviated = command.name == word || (self.names != Names::Prefix && word != "?");
         // Output such as `getKeyInfo failed` would pass for a command with a label.
         let has_label = ParsedArgs::read(self.layout, command.arguments, arguments).is_ok_and(|args| {
-            args.values().any(|(argument, word)| argument.kind == Kind::Handle && is_label(word))
+            args.values().any(|(argument, word)| argument.kind == Kind::Handle && argument.has_label(word))
         });
         let may_be_output =
             has_label && self.layout == Layout::InOrder && arguments.split_whitespace().count() == 1;

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use super::walk::{Walk, WordRole};
-use super::{Argument, Layout, Need};
+use super::{Argument, Layout, Need, is_label};
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
 
@@ -60,13 +60,6 @@ pub enum UsageError {
     /// The [`HELP`] flag was given.
     #[error("help was requested")]
     Asked,
-}
-
-/// Returns whether a word is a label or a name. It is none if it consists of numbers, as `7` and `6-9,12` do, or if it
-/// looks like an option or a placeholder, as `-w`, `<key>` and `$KEY` do.
-pub(crate) fn is_label(word: &str) -> bool {
-    !word.starts_with(['-', '<', '$'])
-        && word.contains(|symbol: char| !symbol.is_ascii_digit() && !",-+".contains(symbol))
 }
 
 fn stray_word_message(flag: Option<&str>) -> String {

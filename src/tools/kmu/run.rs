@@ -8,8 +8,8 @@ use super::failure_summary::summarize_failure;
 use super::{Action, COMMANDS, Command, Session};
 use crate::tools::grammar::{ParsedArgs, UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
-use crate::tools::sdk3::{NameError, Typed};
-use crate::tools::{Bearing, Permit, Restrictions};
+use crate::tools::sdk3::{NameError, Typed, UserList};
+use crate::tools::{Bearing, Intent, Permit, Restrictions};
 use crate::ui::{redact_complete_line, redact_every_word};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -124,7 +124,8 @@ fn with_numbers(
         ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).map_err(|it| it.to_string())?;
     let nodes = session.node_numbers();
     let typed = Typed { arguments, parsed };
-    let Some(resolved) = typed.resolve(&mut session.core, &nodes, true)? else { return Ok(None) };
+    let users = if command.intent == Intent::Read { UserList::Filter } else { UserList::Recipients };
+    let Some(resolved) = typed.resolve(&mut session.core, &nodes, Some(users))? else { return Ok(None) };
     let action = COMMANDS.read(command, &resolved).map_err(|usage| usage.to_string())?;
     Ok(Some((resolved.into(), action)))
 }

@@ -7,21 +7,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ptr;
 
 use super::SessionCore;
-use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, is_label};
+use super::lookup::ask;
+use super::user_ids::{UserList, ids_of};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, is_label, is_label_in_list};
 use crate::ui::sanitize::shown;
-use client::cluster::{Cluster, ServerResult};
-use protocol::Operation;
-use protocol::attribute::Attribute;
+use client::cluster::Cluster;
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::key_summary::{FindLabelled, KeySummary, SummarizeKeys};
-use protocol::user::{ListUsers, UserType};
-
-/// The attributes that only mean something for the public key of a pair.
-const OF_PUBLIC_KEY: [Attribute; 4] =
-    [Attribute::Trusted, Attribute::Encrypt, Attribute::Wrap, Attribute::Verify];
 
 /// The number of handles that an error lists.
 const MAX_LISTED: usize = 10;
+
+/// The number of similar labels that are tried for a suggestion, each with one request.
+const MAX_SIMILAR: usize = 20;
 
 /// A command's arguments, as typed and as parsed.
 pub(crate) struct Typed<'a> {
@@ -47,26 +45,24 @@ impl From<String> for NameError {
 
 impl Typed<'_> {
     /// Returns the arguments with handles in place of labels, or `None` if nothing is to be replaced. If `users` is
-    /// set, lists of users are resolved too.
+    /// given, lists of users are resolved too.
     pub(crate) fn resolve(
         &self,
         session: &mut SessionCore<'_>,
         servers: &[usize],
-        users: bool,
+        users: Option<UserList>,
     ) -> Result<Option<String>, NameError> {
         let mut replacements = Vec::new();
         for (argument, word) in
             self.parsed.values().filter(|(argument, word)| needs_lookup(argument, word, users))
         {
-            let half = class_in_pair(argument, self.parsed.values());
-            let replacement = session.watched(async |cluster| match argument.kind {
-                Kind::Handle if argument.of_pair == KeyOfPair::Both => {
-                    handles_of(cluster, servers, word).await
+            let half = argument.of_pair.class(self.parsed.values());
+            let replacement = session.watched(async |cluster| match (users, argument.of_pair) {
+                (Some(list), _) if argument.kind == Kind::UserIds => {
+                    Ok(ids_of(cluster, servers, word, list).await?)
                 }
-                Kind::Handle => {
-                    handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string())
-                }
-                _ => Ok(ids_of(cluster, servers, word).await?),
+                (_, KeyOfPair::Both) => handles_of(cluster, servers, word).await,
+                _ => handle_of(cluster, servers, word, half).await.map(|handle| handle.to_string()),
             });
             replacements.push((word, replacement?));
         }
@@ -80,39 +76,25 @@ impl Typed<'_> {
         Ok((!replacements.is_empty()).then(|| Vec::from_iter(words).join(" ")))
     }
 
-    /// Returns whether [`resolve`](Self::resolve) would ask the servers.
-    pub(crate) fn has_names(&self, users: bool) -> bool {
-        self.parsed.values().any(|(argument, word)| needs_lookup(argument, word, users))
+    /// Returns whether the arguments have a label, for which [`resolve`](Self::resolve) would ask the servers.
+    pub(crate) fn has_labels(&self) -> bool {
+        self.parsed.values().any(|(argument, word)| needs_lookup(argument, word, None))
     }
 }
 
-/// Returns the key of a pair that an argument means, or `None` if that must not be guessed. `values` has all arguments
-/// of the command.
-pub(crate) fn class_in_pair<'a>(
-    argument: &Argument,
-    mut values: impl Iterator<Item = (&'static Argument, &'a str)>,
-) -> Option<KeyClass> {
-    let is_of_public_key = |(argument, word): (&Argument, &str)| {
-        let attribute = word.parse().map_or_else(|_| Attribute::named(word), Attribute::numbered);
-        argument.kind == Kind::SettableAttribute && attribute.is_some_and(|it| OF_PUBLIC_KEY.contains(&it))
-    };
-    match argument.of_pair {
-        KeyOfPair::Public => Some(KeyClass::Public),
-        KeyOfPair::OfAttribute if values.any(is_of_public_key) => Some(KeyClass::Public),
-        KeyOfPair::Private | KeyOfPair::OfAttribute => Some(KeyClass::Private),
-        KeyOfPair::Neither | KeyOfPair::Both => None,
+fn needs_lookup(argument: &Argument, word: &str, users: Option<UserList>) -> bool {
+    match users {
+        Some(UserList::Recipients) if argument.kind == Kind::UserIds => true,
+        Some(UserList::Filter) if argument.kind == Kind::UserIds => word.split(',').any(is_label),
+        Some(_) | None => argument.kind == Kind::Handle && argument.has_label(word),
     }
-}
-
-fn needs_lookup(argument: &Argument, word: &str, users: bool) -> bool {
-    (argument.kind == Kind::Handle || (users && argument.kind == Kind::UserIds)) && is_label(word)
 }
 
 /// Returns a list such as `6-9,payments` with handles only. A label stands for all of its keys there.
 async fn handles_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, NameError> {
     let mut items = Vec::new();
     for item in list.split(',') {
-        if is_label(item) {
+        if is_label_in_list(item) {
             items.extend(labelled(cluster, servers, item).await?.iter().map(|key| key.handle.to_string()));
         } else {
             items.push(item.to_owned());
@@ -163,8 +145,7 @@ async fn labelled(
     let keys = Vec::from_iter(BTreeMap::from_iter(by_identity).into_values());
 
     if keys.is_empty() {
-        let suggestion = near_label(cluster, servers, label).await;
-        let suggestion = suggestion.map(|near| format!("; did you mean {:?}?", shown(&near)));
+        let suggestion = suggestion(cluster, servers, label).await;
         let reason = format!("none of your keys has the label {quoted}{}", suggestion.unwrap_or_default());
         return Err(if lists.len() == servers.len() { NameError::NoKey(reason) } else { reason.into() });
     }
@@ -195,62 +176,38 @@ fn handles(keys: &[KeySummary]) -> String {
     if keys.len() > MAX_LISTED { format!("{listed}, …") } else { listed }
 }
 
-/// Returns the most similar label, if up to a third of its characters are mistyped.
-async fn near_label(cluster: &mut Cluster, servers: &[usize], typed: &str) -> Option<String> {
-    let typed = typed.to_lowercase();
-    let mut labels = BTreeSet::new();
+/// Returns the end of the error for a label that none of the user's keys has.
+async fn suggestion(cluster: &mut Cluster, servers: &[usize], typed: &str) -> Option<String> {
+    let first_server = servers.get(..1)?;
+    let mut keys = Vec::new();
     let mut request = Some(SummarizeKeys { after: None });
     while let Some(next) = request {
-        let page = ask(cluster, servers.get(..1)?, next).await.ok()?.pop()?;
+        let page = ask(cluster, first_server, next).await.ok()?.pop()?;
         request = page.next();
-        labels.extend(page.keys.into_iter().map(|key| key.label));
+        keys.extend(page.keys);
     }
+
+    // The list also has the public keys of other users, for which a label does not stand.
+    if let Some(key) = keys.iter().find(|key| key.label == typed) {
+        return Some(format!("; for another user's public key, give its handle, {}", key.handle));
+    }
+    for label in similar_labels(&keys, typed).take(MAX_SIMILAR) {
+        let found = ask(cluster, first_server, FindLabelled { label: label.to_owned() }).await.ok()?;
+        if found.iter().any(|keys| !keys.is_empty()) {
+            return Some(format!("; did you mean {:?}?", shown(label)));
+        }
+    }
+    None
+}
+
+/// Returns the labels that `typed` may mean, with up to a third of their characters mistyped. The nearest comes first.
+fn similar_labels<'k>(keys: &'k [KeySummary], typed: &str) -> impl Iterator<Item = &'k str> + use<'k> {
+    let typed = typed.to_lowercase();
+    let labels = BTreeSet::from_iter(keys.iter().map(|key| key.label.as_str()));
     // Labels of another length cannot be near, and comparing them would take most of the time.
     let similar = labels.into_iter().filter(|label| label.len().abs_diff(typed.len()) <= label.len() / 3);
     let with_distance =
         similar.map(|label| (strsim::damerau_levenshtein(&typed, &label.to_lowercase()), label));
-    with_distance.filter(|(distance, label)| *distance <= label.len() / 3).min().map(|(_, label)| label)
-}
-
-/// Returns a list such as `4,app` with IDs only.
-async fn ids_of(cluster: &mut Cluster, servers: &[usize], list: &str) -> Result<String, String> {
-    let lists = ask(cluster, servers, ListUsers)
-        .await
-        .map_err(|cause| format!("the users cannot be listed: {cause}"))?;
-    let id_of = |word: &str| {
-        if !is_label(word) {
-            return Ok(word.to_owned());
-        }
-        let name = word.strip_suffix("(CU)").unwrap_or(word);
-        let named = lists
-            .iter()
-            .flatten()
-            .filter(|it| it.user_type == UserType::Cu && it.name.eq_ignore_ascii_case(name));
-        match Vec::from_iter(BTreeSet::from_iter(named.map(|user| user.id)))[..] {
-            [id] => Ok(id.to_string()),
-            [] => Err(format!("there is no CU {}; listUsers shows the names", shown(name))),
-            _ => Err(format!(
-                "{} has different IDs on the HSMs; leave out -u, and use shareKey in cloudhsm_mgmt_util",
-                shown(name)
-            )),
-        }
-    };
-    Ok(list.split(',').map(id_of).collect::<Result<Vec<_>, _>>()?.join(","))
-}
-
-/// Returns the replies of the servers that have given one. Fails if none has. No injected fault counts the request, so
-/// that a fault meets the same request as with a number.
-async fn ask<O: Operation>(
-    cluster: &mut Cluster,
-    servers: &[usize],
-    request: O,
-) -> Result<Vec<O::Reply>, String> {
-    let results: Vec<ServerResult<_>> = cluster
-        .uncounted(async |cluster| cluster.read(servers, request).await)
-        .await
-        .map_err(|it| it.to_string())?;
-    match results.first() {
-        Some(Err(error)) if results.iter().all(Result::is_err) => Err(error.to_string()),
-        Some(_) | None => Ok(results.into_iter().flatten().collect()),
-    }
+    let near = BTreeSet::from_iter(with_distance.filter(|(distance, label)| *distance <= label.len() / 3));
+    near.into_iter().map(|(_, label)| label)
 }

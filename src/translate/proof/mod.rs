@@ -58,8 +58,8 @@ pub(crate) struct Report {
     pub clusters: [String; 2],
 }
 
-/// Completes the `draft` translation of scripts that refer to users or to their own keys by number. Runs the old
-/// scripts to see what those numbers stand for, and translates the scripts again.
+/// Completes the `draft` translation of scripts that refer to users or keys by number or label. Runs the old
+/// scripts to see what those words stand for, and translates the scripts again.
 ///
 /// Such a run is reliable only if the scripts have no branches, and use one cluster whose initial users and keys are
 /// known. Otherwise `draft` is returned unchanged.
@@ -91,6 +91,7 @@ pub(super) fn retranslate(mut draft: Translation, options: &Options) -> Result<T
                 command.observed.handles = run.handles;
             }
             command.observed.users_in_trial = run.users;
+            command.observed.keys_in_trial = run.keys;
         }
         Ok(Translation::of_sources(draft.sources, options))
     })

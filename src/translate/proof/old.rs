@@ -17,6 +17,7 @@ use crate::translate::users::User;
 use crate::translate::{Step, Translated, Translation};
 use crate::ui::{EchoedBy, Script};
 use hsm::Hsm;
+use protocol::key::KeyClass;
 use protocol::user::{FIRST_PASSWORD, UserId};
 
 /// The result of running one command.
@@ -27,15 +28,20 @@ pub(super) struct Run {
     pub(super) handles: Vec<u32>,
     /// The users that the command's server had before the command. Outside server mode, that is server 0.
     pub(super) users: BTreeMap<UserId, User>,
+    /// The label and the class of each key on that server whose label is a word of the command.
+    pub(super) keys: Vec<(String, KeyClass)>,
 }
 
 impl Run {
     /// `hsms` has the state of each server before the command.
-    fn of(result: &CommandResult, step: &Step, hsms: &[Hsm]) -> Option<Self> {
+    fn of(result: &CommandResult, command: &Command, step: &Step, hsms: &[Hsm]) -> Option<Self> {
         // If the test cluster lacks the server, `server N` has failed, and the tool is not in server mode.
         let hsm = step.server.and_then(|server| hsms.get(server)).or(hsms.first())?;
         let reason = || result.error.as_ref().map_or("it was not confirmed".to_owned(), ToString::to_string);
+        let is_named = |label: &str| command.line.split_ascii_whitespace().any(|word| word == label);
+        let named_keys = hsm.token_keys().map(|(_, key)| &key.attributes).filter(|key| is_named(&key.label));
         Some(Self {
+            keys: named_keys.map(|key| (key.label.clone(), key.class)).collect(),
             failure: (!result.outcome.is_success()).then(reason),
             handles: result.new_keys().map(|handle| handle.0).collect(),
             users: hsm
@@ -80,8 +86,8 @@ fn run_session(
         if let Some(shell) = shell {
             runner::run(shell, OnError::Continue, |result| {
                 let before = mem::replace(&mut hsms, prepared.runner.clusters.snapshots());
-                if let Some(((_, step), run)) = pending.next() {
-                    *run = Run::of(&result, step, &before);
+                if let Some(((command, step), run)) = pending.next() {
+                    *run = Run::of(&result, command, step, &before);
                 }
             });
         }

@@ -20,6 +20,7 @@ use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
+use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
 
 /// A parsed script for the old tools.
@@ -110,6 +111,8 @@ pub(super) struct Observed {
     pub(super) listed_users: Vec<ListedUser>,
     /// The users that the command's server had in a trial run.
     pub(super) users_in_trial: BTreeMap<UserId, (UserType, String)>,
+    /// The label and the class of each key that this server had then, if the label is a word of the command.
+    pub(super) keys_in_trial: Vec<(String, KeyClass)>,
 }
 
 /// A row of a saved `listUsers`, or a user that a command log names.

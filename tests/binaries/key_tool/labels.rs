@@ -84,6 +84,71 @@ fn a_command_takes_its_half_of_a_pair_but_a_deletion_does_not_guess() {
 }
 
 #[test]
+fn an_attribute_of_a_pair_is_read_from_the_key_on_which_it_is_set() {
+    let cluster = Cluster::populated(1);
+    keys(&cluster, "alice", "genRSAKeyPair -m 2048 -e 65537 -l pair").with_code(0);
+    let value = |key: &str, attribute: &str| {
+        let command = format!("getAttribute {key} {attribute}");
+        result(console(&cluster, "CU alice", &command), &command).contains("0x00000001")
+    };
+
+    // The public key is 7, and the private key is 8.
+    for (user, attribute, number, handle) in [
+        ("CO admin", "134", 134, "7"),
+        ("CU alice", "wrap", 262, "7"),
+        ("CU alice", "OBJ_ATTR_ENCRYPT", 260, "7"),
+        ("CU alice", "Verify", 266, "7"),
+        ("CU alice", "sign", 264, "8"),
+    ] {
+        for is_set in [false, true] {
+            console(&cluster, user, &format!("setAttribute pair {attribute} {}", u8::from(is_set)))
+                .with_code(0);
+            assert_eq!([value("pair", attribute), value(handle, attribute)], [is_set; 2], "{attribute}");
+        }
+        keys(&cluster, "alice", &format!("getAttribute -o pair -a {number} -out dump")).with_code(0);
+        assert!(beside(&cluster, "cat dump").stdout.contains("0x00000001"), "{attribute}");
+    }
+}
+
+#[test]
+fn a_date_is_a_label_unless_it_is_a_range_in_a_list() {
+    let cluster = Cluster::populated(1);
+    for label in ["2027-01-05", "6-7"] {
+        cluster.generate_key("alice", label);
+        assert!(
+            result(console(&cluster, "CU alice", &format!("getAttribute {label} 3")), " 3\n").contains(label)
+        );
+    }
+
+    for (list, handles) in [("6-7", "\n6,7\n"), ("6,2027-01-05", "\n6,7\n"), ("2027-01-05", "\n7\n")] {
+        let listed = console(&cluster, "CO admin", &format!("findAllKeys 0 0 -k {list}")).with_code(0).stdout;
+        assert!(listed.contains(handles), "{list}: {listed}");
+    }
+    let log = console(&cluster, "CO admin", "findAllKeys 0 0 -k first,-7").with_code(1).stderr;
+    assert!(log.contains("is not key handles"), "{log}");
+
+    keys(&cluster, "alice", "deleteKey -k 6-7").with_code(0);
+    keys(&cluster, "alice", "getKeyInfo -k 8").with_code(1);
+    keys(&cluster, "alice", "getKeyInfo -k 2027-01-05").with_code(0);
+}
+
+#[test]
+fn only_a_label_that_would_work_is_suggested() {
+    let cluster = Cluster::populated(1);
+    keys(&cluster, "bob", "genECCKeyPair -i 2 -l release").with_code(0);
+    let error =
+        |label| keys(&cluster, "alice", &format!("exportPubKey -k {label} -out key.pem")).with_code(1).stderr;
+
+    let exact = error("release");
+    assert!(exact.contains("public key, give its handle, 7") && !exact.contains("did you mean"), "{exact}");
+    keys(&cluster, "alice", "exportPubKey -k 7 -out key.pem").with_code(0);
+    assert!(!error("releas").contains("did you mean"));
+
+    cluster.generate_key("alice", "releases");
+    assert!(error("releas").contains("did you mean \"releases\"?"));
+}
+
+#[test]
 fn the_halves_of_two_pairs_are_no_pair() {
     let cluster = Cluster::populated(1);
     for command in
@@ -148,6 +213,28 @@ fn a_new_key_is_shared_with_users_by_name() {
     keys(&cluster, "bob", "getKeyInfo -k shared").with_code(0);
     assert!(log.contains("there is no CU carol"), "{log}");
     keys(&cluster, "alice", "getKeyInfo -k none").with_code(1);
+}
+
+#[test]
+fn a_new_key_is_not_shared_with_an_id_of_different_users() {
+    let cluster = Cluster::populated(2);
+    for (server, user) in [(0, "erin"), (1, "dave")] {
+        let lines = format!("server {server}' -c 'createUser CU {user} password1");
+        console(&cluster, "CO admin", &lines).with_code(0);
+    }
+
+    for command in
+        ["genSymKey -t 31 -s 32 -u 6", "genSymKey -t 31 -s 32 -u 4,erin", "genECCKeyPair -i 2 -u bob,6"]
+    {
+        let log = keys(&cluster, "alice", &format!("{command} -l refused")).with_code(1).stderr;
+        assert!(log.contains("user 6 is erin on one HSM and dave on another"), "{command}: {log}");
+    }
+    keys(&cluster, "alice", "getKeyInfo -k refused").with_code(1);
+
+    for _ in 0..2 {
+        keys(&cluster, "alice", "genSymKey -t 31 -s 32 -l shared -u 4").with_code(0);
+        keys(&cluster, "alice", "findKey -u 6").with_code(0);
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod exact;
 mod generated;
+mod labels;
 mod marked;
 mod proof;
 mod rule;

@@ -17,6 +17,7 @@ use clap::{Args, Subcommand};
 
 pub(super) use filter::Condition;
 pub(super) use mechanism::{HashFunction, Mgf};
+pub(crate) use view::class_name;
 pub(super) use view::reference;
 pub(super) use wrap::read_bytes;
 

@@ -139,7 +139,7 @@ pub(super) fn type_name(key_type: KeyType) -> &'static str {
     }
 }
 
-pub(super) fn class_name(class: KeyClass) -> &'static str {
+pub(crate) fn class_name(class: KeyClass) -> &'static str {
     match class {
         KeyClass::Public => "public-key",
         KeyClass::Private => "private-key",

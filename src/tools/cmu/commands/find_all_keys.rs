@@ -9,8 +9,9 @@ use crate::tools::cmu::arguments::{OUTPUT_FILE, USER_ID};
 use crate::tools::cmu::fan_out::read::{filter_responses, success_formatter};
 use crate::tools::cmu::fan_out::report::Report;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
-use crate::tools::grammar::is_label;
-use crate::tools::grammar::{Argument, KeyOfPair, Kind, ParsedArgs, Permission, UsageError};
+use crate::tools::grammar::{
+    Argument, KeyOfPair, Kind, ParsedArgs, Permission, UsageError, handle_range, is_label_in_list,
+};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::OutputFile;
 use client::cluster::Server;
@@ -55,14 +56,8 @@ const HANDLES: Argument =
 fn parse_handles(args: &ParsedArgs<'_>, argument: &Argument) -> Result<Handles, UsageError> {
     let word = args.word(argument)?;
     // The command is parsed again once its labels have been looked up.
-    if is_label(word) {
-        return Ok(Handles::from_iter([args.handle(argument).map(|handle| handle..=handle)?]));
-    }
-    let range = |part: &str| {
-        let (first, last) = part.split_once('-').unwrap_or((part, part));
-        Some(KeyHandle(first.parse().ok()?)..=KeyHandle(last.parse().ok()?))
-    };
-    let ranges: Option<Handles> = word.split(',').map(range).collect();
+    let ranges: Option<Handles> =
+        word.split(',').filter(|item| !is_label_in_list(item)).map(handle_range).collect();
     ranges.ok_or_else(|| args.invalid(argument, word, "key handles such as 6-9,131078"))
 }
 

@@ -5,7 +5,7 @@ use crate::tools::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::tools::cmu::fan_out::read::send_to_all;
 use crate::tools::cmu::fan_out::report::Report;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
-use crate::tools::grammar::Permission;
+use crate::tools::grammar::{KeyOfPair, Permission};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, printed, random_attributes, wrap_digits};
 use crate::ui::hex;
@@ -17,7 +17,7 @@ use protocol::key::KeyHandle;
 pub(super) static COMMAND: Command = Command {
     name: "getAttribute",
     intent: Intent::Read,
-    arguments: &[KEY_HANDLE, ATTRIBUTE, OUTPUT_FILE],
+    arguments: &[KEY_HANDLE.taking(KeyOfPair::OfAttribute(&ATTRIBUTE)), ATTRIBUTE, OUTPUT_FILE],
     summary: "Show an attribute of a key, or all of them",
     description: "\
 Shows an attribute of a key on each server. Give the attribute by number or name, as in listAttributes; 512

@@ -12,7 +12,7 @@ use protocol::attribute::{self, Attribute, Value};
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "setAttribute",
     intent: Intent::Change,
-    arguments: &[KEY_HANDLE.taking(KeyOfPair::OfAttribute), SETTABLE, VALUE],
+    arguments: &[KEY_HANDLE.taking(KeyOfPair::OfAttribute(&SETTABLE)), SETTABLE, VALUE],
     summary: "Change an attribute of a key",
     description: "\
 Changes an attribute of a key on every server, or in server mode on the selected one. Nothing is changed unless

@@ -4,7 +4,7 @@
 
 use data_encoding::HEXLOWER;
 
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::attest::{ATTEST, attest};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session};
@@ -35,8 +35,9 @@ pub(super) static COMMAND: Command = Command {
     },
 };
 
-const KEY: Argument =
-    Argument::flag("-o", "object handle", Kind::Handle, "Object handle").help("handle of the key");
+const KEY: Argument = Argument::flag("-o", "object handle", Kind::Handle, "Object handle")
+    .help("handle of the key")
+    .taking(KeyOfPair::OfAttribute(&ATTRIBUTE));
 const ATTRIBUTE: Argument = Argument::flag("-a", "attribute constant", Kind::Number, "Attribute ID")
     .help("as listAttributes shows it; 512 = all");
 const FILE: Argument = Argument::flag("-out", "file", Kind::File, "Attribute File").help("file to write to");

@@ -2,7 +2,7 @@
 //!
 //! `OBJ_ATTR_TOKEN` is the only attribute that this command sets. The command prompts for the value.
 
-use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, create};
@@ -23,8 +23,9 @@ Converts a session key to a token key, and copies it to every HSM of the cluster
     build: |args| Ok(Box::new(SetAttribute { handle: args.handle(&KEY)?, number: args.number(&ATTRIBUTE)? })),
 };
 
-const KEY: Argument =
-    Argument::flag("-o", "object handle", Kind::Handle, "Object handle").help("handle of the key");
+const KEY: Argument = Argument::flag("-o", "object handle", Kind::Handle, "Object handle")
+    .help("handle of the key")
+    .taking(KeyOfPair::OfAttribute(&ATTRIBUTE));
 const ATTRIBUTE: Argument =
     Argument::flag("-a", "attribute constant", Kind::Number, "Attribute ID").help("1 = OBJ_ATTR_TOKEN");
 
