@@ -28,7 +28,11 @@ PASSWORD = "password1"
 USER_TYPES = {"admin": "CO", "crypto-user": "CU"}
 # In the order in which they are set: once `quorum` is above 1, any further change needs approvals.
 SERVICES = ("user", "cluster", "quorum")
-USER_IDS = "user IDs are not the real cluster's; to choose one, write `#! next user ID` above that user's createUser"
+USER_IDS = "user IDs are not in the listings, so a command that names one fails; give it with --user-id NAME=ID"
+# The first admin and the appliance user have the IDs 1 and 2 in every cluster.
+FIRST_CREATED_ID = 3
+# A user whose real ID is not given gets an ID from here on. No runbook names such an ID, so none reaches that user.
+FIRST_UNKNOWN_ID = 1_000_001
 
 # AWS lists this word in place of a value that differs between HSMs.
 INCONSISTENT = "inconsistent"
@@ -62,17 +66,33 @@ ALL_FLAGS = SETTABLE_FLAGS["secret-key"] + HISTORY_FLAGS + ("private", "sensitiv
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("files", nargs="+", metavar="FILE", help="saved output of cloudhsm-cli")
+    parser.add_argument(
+        "--user-id",
+        action="append",
+        default=[],
+        metavar="NAME=ID",
+        help="a user's ID in the real cluster; if an admin and a crypto user have the name, write CO:NAME or CU:NAME",
+    )
+    arguments = parser.parse_args()
     listings = Listings()
-    for file in parser.parse_args().files:
+    for file in arguments.files:
         try:
             listings.read(file)
         except InputError as error:
             sys.exit(f"{parser.prog}: {file}: {error}")
 
-    commands = list(Setup(listings).lines())
+    setup = Setup(listings)
+    for assignment in arguments.user_id:
+        try:
+            setup.assign_id(assignment)
+        except InputError as error:
+            sys.exit(f"{parser.prog}: --user-id {assignment}: {error}")
+
+    commands = list(setup.lines())
     lines = [f"# A stand-in for a real cluster. Key material is new, and every password is {PASSWORD}."]
-    lines.append(f"# The {USER_IDS}.")
-    print(f"{parser.prog}: {USER_IDS}", file=sys.stderr)
+    if setup.users_without_id():
+        lines.append(f"# The {USER_IDS}.")
+        print(f"{parser.prog}: {USER_IDS}", file=sys.stderr)
     for note, subjects in listings.notes.items():
         summary = f"{note}: {len(subjects)}"
         print(f"{parser.prog}: {summary}", file=sys.stderr)
@@ -81,7 +101,7 @@ def main() -> None:
 
 
 class InputError(Exception):
-    """A file cannot be used."""
+    """A file or an option cannot be used."""
 
 
 @dataclass(frozen=True)
@@ -92,6 +112,10 @@ class User:
 
     def __str__(self) -> str:
         return f"{self.name} ({self.role})"
+
+    def is_first_admin(self) -> bool:
+        """Returns whether every cluster starts with this user."""
+        return (self.name, self.role) == ("admin", "admin")
 
 
 @dataclass(frozen=True)
@@ -317,6 +341,32 @@ class Setup:
         if not any(role == "admin" for _, role in self.users):
             self.add_unlisted(User("admin", "admin"))
         self.admins = [name for name, role in self.users if role == "admin"]
+        self.real_ids: dict[int, User] = {}
+
+    def assign_id(self, assignment: str) -> None:
+        """Gives a user the ID in a text such as `bob=9` or `CU:bob=9`."""
+        match = re.fullmatch(r"(?:(CO|CU):)?([^=]+)=([0-9]{1,9})", assignment)
+        if not match:
+            raise InputError("the form is NAME=ID, CO:NAME=ID or CU:NAME=ID")
+        user_type, name, user_id = match[1], match[2].lower(), int(match[3])
+        named = [user for user in self.users.values() if user.name == name]
+        named = [user for user in named if user_type in (None, USER_TYPES[user.role])]
+        if len(named) != 1:
+            raise InputError(f"write CO:{name} or CU:{name}" if named else "the listings have no such user")
+        user = named[0]
+        if user.is_first_admin():
+            if user_id != 1:
+                raise InputError("the admin with this name always has the ID 1")
+        elif user_id not in range(FIRST_CREATED_ID, FIRST_UNKNOWN_ID):
+            raise InputError(f"the ID must be from {FIRST_CREATED_ID} to {FIRST_UNKNOWN_ID - 1}")
+        elif user_id in self.real_ids or user in self.real_ids.values():
+            raise InputError("the user or the ID is given twice")
+        else:
+            self.real_ids[user_id] = user
+
+    def users_without_id(self) -> list[User]:
+        with_id = set(self.real_ids.values())
+        return [user for user in self.users.values() if not user.is_first_admin() and user not in with_id]
 
     def add_unlisted(self, user: User) -> None:
         self.note("users that are not in the user list, added", user)
@@ -375,9 +425,10 @@ class Setup:
 
     def lines(self) -> Iterator[str]:
         yield from ("", "# Users", login("CO", "admin"))
-        for user in self.users.values():
-            if (user.name, user.role) != ("admin", "admin"):
-                yield f"createUser {USER_TYPES[user.role]} {user.name} {PASSWORD}"
+        # An HSM's user IDs only ascend.
+        for user_id, user in [*sorted(self.real_ids.items()), *enumerate(self.users_without_id(), FIRST_UNKNOWN_ID)]:
+            yield f"#! next user {user_id}"
+            yield f"createUser {USER_TYPES[user.role]} {user.name} {PASSWORD}"
         for user in self.users.values():
             if user.is_approver:
                 yield from registration(USER_TYPES[user.role], user.name)

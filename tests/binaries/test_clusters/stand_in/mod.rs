@@ -3,6 +3,7 @@
 mod files;
 mod generated;
 mod notes;
+mod user_ids;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,8 +19,13 @@ const ALICE: &str = include_str!("../../../../examples/listings/alice.json");
 
 /// Runs the script on files with these contents, which are named `0.json`, `1.json` and so on.
 fn stand_in(contents: &[impl AsRef<[u8]>]) -> Exited {
+    stand_in_with(&[], contents)
+}
+
+fn stand_in_with(options: &[&str], contents: &[impl AsRef<[u8]>]) -> Exited {
     let home = tempfile::tempdir().unwrap();
     let mut script = clean_command(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/stand_in.py"));
+    script.args(options);
     for (number, content) in contents.iter().enumerate() {
         fs::write(home.path().join(format!("{number}.json")), content).unwrap();
         script.arg(format!("{number}.json"));

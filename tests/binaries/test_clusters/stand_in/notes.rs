@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 use testutils::needs;
-use testutils::process::{console, run};
 
 use super::{ALICE, Inventory, USERS, list, stand_in};
 
@@ -105,21 +104,6 @@ fn any_value_of_a_key_may_be_inconsistent() {
             || (index, name) == (AES, "key-length-bytes");
         assert_eq!(again.keys.contains_key(&reference), !is_essential, "{pointer}: {setup}");
     }
-}
-
-#[test]
-fn the_note_on_user_ids_leads_to_the_real_ones() {
-    needs!("python3");
-    let setup = stand_in(&[USERS, ALICE]).with_code(0);
-    let advice = "write `#! next user ID` above that user's createUser";
-    assert!(setup.stderr.contains(advice) && setup.stdout.contains(advice), "{}", setup.stderr);
-
-    let home = tempfile::tempdir().unwrap();
-    let edited = setup.stdout.replace("\ncreateUser CU bob ", "\n#! next user 9\ncreateUser CU bob ");
-    std::fs::write(home.path().join("setup.txt"), edited).unwrap();
-    let mut program = console(&["--dev", "1", "--setup", "setup.txt"]);
-    let users = run(program.current_dir(home.path()), "listUsers\n").with_code(0).stdout;
-    assert!(users.lines().any(|row| row.split_whitespace().take(3).eq(["9", "CU", "bob"])), "{users}");
 }
 
 #[test]
