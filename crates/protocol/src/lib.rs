@@ -60,6 +60,7 @@ mod metadata;
 pub mod migrated;
 pub mod mirror;
 pub mod mutual_tls;
+pub mod obstacles;
 pub mod operation;
 mod parameter_set;
 pub mod quorum;

@@ -52,6 +52,7 @@ use super::mirror::{DeletionProof, ProveDeletions, RepeatKeyDeletions, RepeatUse
 use super::mutual_tls::{
     DeregisterTrustAnchor, DescribeMutualTls, MutualTls, RegisterTrustAnchor, SetMutualTls,
 };
+use super::obstacles::{ListObstacles, Obstacles};
 use super::quorum::Service::{Cluster, ManageKey, MiscCo, UseKey, UserManagement};
 use super::quorum::{
     ApproveToken, DeleteTokens, GetMValue, GetToken, ListTokens, RegisterQuorumKey, Service, SetMValue,
@@ -65,8 +66,8 @@ use super::stored_certificate::{
     CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
 };
 use super::user::{
-    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListKeysNeeding, ListUsers,
-    NeedingKey, UserId, UserRow, UserType,
+    ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListUsers, ResetCredentials,
+    UserId, UserRow, UserType,
 };
 use super::wrap::{
     SealedBytes, UnwrapByTemplate, UnwrapHost, UnwrapKey, WrapForImport, WrapHost, WrapKey, WrappedBytes,
@@ -340,7 +341,7 @@ operations! {
     EncryptMore       -> WrappedBytes,        CryptoUser,    Session, -,      UseKey;
     DecryptMore       -> SealedBytes,         CryptoUser,    Session, -,      UseKey;
     ForceDeleteUser   -> (),                  Officer,       Change,  0xa1,   UserManagement;
-    ListKeysNeeding   -> Vec<NeedingKey>,     Officer,       None,    -,      -;
+    ListObstacles     -> Obstacles,           Officer,       None,    -,      -;
     WrapForImport     -> WrappedBytes,        CryptoUser,    Session, 0x1e,   UseKey;
     ListLeftOut       -> LeftOut,             User,          None,    -,      -;
     FindLabelled      -> Vec<KeySummary>,     User,          None,    -,      -;
@@ -348,4 +349,5 @@ operations! {
     ProveDeletions    -> DeletionProof,       User,          None,    -,      -;
     RepeatKeyDeletions -> Rows<()>,           User,          Change,  0x11,   -;
     RepeatUserDeletion -> (),                 Officer,       Change,  0xa1,   -;
+    ResetCredentials  -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
 }

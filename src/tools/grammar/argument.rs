@@ -1,5 +1,6 @@
 //! The declaration of a command's argument.
 
+use super::KeyOfPair;
 use crate::ui::PROMPTED;
 use protocol::user::UserType;
 
@@ -24,19 +25,6 @@ pub struct Argument {
     pub(crate) of_pair: KeyOfPair,
     /// Whether a command that is given this argument deletes, whatever its intent is otherwise.
     pub(crate) deletes: bool,
-}
-
-/// The key that the label of a pair stands for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum KeyOfPair {
-    Private,
-    Public,
-    /// The key for which the command's attribute means something.
-    OfAttribute,
-    /// The key must not be guessed, so the label is refused.
-    Neither,
-    /// The argument is a list, in which a label stands for all of its keys.
-    Both,
 }
 
 /// The kind of an argument's value, which determines completion and redaction.
