@@ -2,14 +2,17 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
 
 use tempfile::TempDir;
 use testutils::environment::clean_command;
+use testutils::needs;
+use testutils::tools::skip_for_privilege;
 
 use crate::client::{get, round_trip};
-use crate::json::request;
+use crate::json::{JSON, request};
 
 /// A running service. Dropping it kills it.
 struct Program {
@@ -111,6 +114,37 @@ fn a_public_address_needs_credentials() {
     assert_eq!(round_trip(address, &get("/health")).status, 200);
     let log = program.stop();
     assert!(log.contains("MissingAuthenticationTokenException"), "{log}");
+}
+
+#[test]
+fn another_user_needs_the_option_except_for_the_health_check() {
+    const NOBODY: u32 = 65534;
+    needs!("curl");
+    if !rustix::process::geteuid().is_root() || clean_command("true").uid(NOBODY).status().is_err() {
+        return skip_for_privilege("the test may not act as another user");
+    }
+    let as_nobody = |arguments: &[&str]| {
+        let mut curl = clean_command("curl");
+        curl.args(["--disable", "--silent", "--noproxy", "*"]).args(arguments);
+        printed(&curl.uid(NOBODY).output().unwrap())
+    };
+
+    for (options, expected) in [(&[][..], "AccessDeniedException"), (&["--allow-other-users"], "Clusters")] {
+        let directory = tempfile::tempdir().unwrap();
+        let program = Program::start(&directory, options);
+        let content_type = format!("{}: {}", JSON.0, JSON.1);
+        let call = ["-H", &content_type, "-H", "X-Amz-Target: BaldrApiService.DescribeClusters", "-d", "{}"];
+
+        for signature in [&[][..], &["--aws-sigv4", "aws:amz:us-east-1:cloudhsm", "--user", "any:any"]] {
+            let response = as_nobody(&[&call, signature, &[&program.address]].concat());
+            assert!(response.contains(expected), "{options:?} {signature:?}: {response}");
+        }
+        assert_eq!(as_nobody(&[&format!("{}/health", program.address)]), "ok\n");
+        assert_eq!(
+            round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}")).status,
+            200
+        );
+    }
 }
 
 #[test]

@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::account::{self, Account, OpenError};
 use super::api::ApiServer;
+use super::api::auth::caller::can_identify_callers;
 use super::api::auth::credentials::{Credentials, CredentialsError};
 use super::api::auth::{AccessPolicy, Authenticator};
 use super::api::limits::Limits;
@@ -24,12 +25,23 @@ use monitoring::notify;
 pub struct Options {
     /// The address of the API.
     pub listen: SocketAddr,
-    /// The file of accepted credentials. Without one, any caller is accepted, and `listen` must be a loopback address.
+    /// The file of accepted credentials. Without one, `listen` must be a loopback address.
     pub credentials: Option<PathBuf>,
+    /// The users who may call the API if there is no file of credentials.
+    pub local_users: LocalUsers,
     /// The region of unsigned requests.
     pub default_region: Region,
     /// The account's settings.
     pub account: account::Options,
+}
+
+/// The users of this machine who may call the API without credentials.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LocalUsers {
+    /// The user who runs the service, and root. If the system does not tell who calls, all users are accepted.
+    ServiceUser,
+    /// Every user.
+    All,
 }
 
 /// An error starting the service.
@@ -54,8 +66,8 @@ pub enum ServiceError {
 ///
 /// Fails if the directory, the address or the credentials are unusable. No HSM is left running then.
 pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
-    let Options { listen, credentials, default_region, account } = options;
-    let policy = access_policy(listen, credentials.as_deref())?;
+    let Options { listen, credentials, local_users, default_region, account } = options;
+    let credentials = read_credentials(listen, credentials.as_deref())?;
 
     process::protect_memory();
     // The number of HSMs is not known in advance, so raise the limit on open files as far as possible.
@@ -65,6 +77,8 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
 
     // Starting the HSMs takes time. Bind first, so that early clients wait instead of being refused.
     let listener = Listener::on(listen).map_err(|error| ServiceError::Listen(listen, error))?;
+    let policy =
+        credentials.map_or_else(|| local_policy(local_users, listener.address), AccessPolicy::Owners);
     let account = Account::open(dir, account).await?;
     let stop = CancellationToken::new();
     let control = Control::listen(dir, account.clone(), stop.clone());
@@ -90,19 +104,25 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     Ok(())
 }
 
-/// Decides which callers the API accepts. Without a credentials file it accepts anyone, so it must listen on a loopback
-/// address.
-fn access_policy(listen: SocketAddr, credentials: Option<&Path>) -> Result<AccessPolicy, ServiceError> {
-    let Some(file) = credentials else {
-        if !listen.ip().to_canonical().is_loopback() {
-            return Err(ServiceError::Unguarded(listen));
-        }
-        tracing::warn!("any caller is accepted: signatures are not verified");
-        return Ok(AccessPolicy::Everybody);
+/// Reads the file of credentials, if there is one. Without that file, the API must listen on a loopback address.
+fn read_credentials(listen: SocketAddr, file: Option<&Path>) -> Result<Option<Credentials>, ServiceError> {
+    let Some(file) = file else {
+        let is_loopback = listen.ip().to_canonical().is_loopback();
+        return if is_loopback { Ok(None) } else { Err(ServiceError::Unguarded(listen)) };
     };
     let credentials = Credentials::read(file)?;
     tracing::info!(access_keys = credentials.len(), "signatures are verified");
-    Ok(AccessPolicy::Owners(credentials))
+    Ok(Some(credentials))
+}
+
+/// Decides which callers the API accepts without credentials. `listener` is the address that the API has bound.
+fn local_policy(users: LocalUsers, listener: SocketAddr) -> AccessPolicy {
+    if users == LocalUsers::ServiceUser && can_identify_callers(listener) {
+        tracing::info!("only this user and root are accepted: signatures are not verified");
+        return AccessPolicy::ServiceUser;
+    }
+    tracing::warn!("any caller is accepted: signatures are not verified");
+    AccessPolicy::Everybody
 }
 
 /// The signals that stop the service.

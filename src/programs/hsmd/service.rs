@@ -9,7 +9,7 @@ use service::account::{self, Ports};
 use service::check::check;
 use service::control::back_up;
 use service::model::names::{AvailabilityZone, ClusterId, Region, SubnetId};
-use service::run::Options;
+use service::run::{LocalUsers, Options};
 
 use super::error::HsmdError;
 use super::{print, runtime};
@@ -29,6 +29,9 @@ pub(super) struct ServiceArguments {
     /// --listen is a loopback address
     #[arg(long, value_name = "FILE")]
     credentials: Option<PathBuf>,
+    /// Without --credentials, accept every user of this machine, not only this user and root
+    #[arg(long)]
+    allow_other_users: bool,
     /// Region for unsigned requests
     #[arg(long, default_value = "us-east-1", value_parser = Region::parse)]
     region: Region,
@@ -74,6 +77,7 @@ pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
         dir,
         listen,
         credentials,
+        allow_other_users,
         region,
         pace,
         port,
@@ -93,6 +97,7 @@ pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
     let pace = Duration::from_secs(pace);
     let subnets = subnets.into_iter().collect();
     let account = account::Options { pace, port, ports: hsm_ports, subnets, ..account::Options::default() };
-    let options = Options { listen, credentials, default_region: region, account };
+    let local_users = if allow_other_users { LocalUsers::All } else { LocalUsers::ServiceUser };
+    let options = Options { listen, credentials, local_users, default_region: region, account };
     Ok(runtime()?.block_on(service::run::run(&dir.unwrap_or_default(), options))?)
 }

@@ -10,6 +10,7 @@ use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
 
 use super::ApiServer;
+use super::auth::caller::Caller;
 use super::body;
 use super::protocol::Protocol;
 use super::request_error::RequestError;
@@ -27,14 +28,14 @@ const PLAIN: &str = "text/plain; charset=utf-8";
 
 type Body = Full<Bytes>;
 
-pub(super) async fn handle(api: &ApiServer, request: Request<Incoming>) -> Response<Body> {
+pub(super) async fn handle(api: &ApiServer, caller: Caller, request: Request<Incoming>) -> Response<Body> {
     let id = RequestId::new();
     let (head, body) = request.into_parts();
     let mut response = match route(&head) {
         Ok(Route::Health) => health(api).await,
         Ok(Route::Metrics) => metrics(api).await,
         Ok(Route::Call(protocol, operation)) => {
-            let outcome = api.call_and_record(protocol, operation, &head, body, id).await;
+            let outcome = api.call_and_record(caller, protocol, operation, &head, body, id).await;
             outcome.map_or_else(|error| exception(protocol, &error), |body| success(protocol, body))
         }
         Err(RouteError { protocol, error }) => {
@@ -52,6 +53,7 @@ impl ApiServer {
     /// Runs an API call, and records it in the metrics and the log.
     async fn call_and_record(
         &self,
+        caller: Caller,
         protocol: Protocol,
         operation: Operation,
         head: &Parts,
@@ -59,7 +61,7 @@ impl ApiServer {
         id: RequestId,
     ) -> Result<Bytes, RequestError> {
         let mut region = None;
-        let outcome = self.call(protocol, operation, head, body, &mut region).await;
+        let outcome = self.call(caller, protocol, operation, head, body, &mut region).await;
         self.calls.count(operation, outcome.as_ref().err());
         let operation = operation.name();
         let region = region.as_ref().map_or("", Region::as_str);
@@ -79,6 +81,7 @@ impl ApiServer {
     /// log has the region even if the call fails afterwards.
     async fn call(
         &self,
+        caller: Caller,
         protocol: Protocol,
         operation: Operation,
         head: &Parts,
@@ -86,7 +89,7 @@ impl ApiServer {
         region_for_log: &mut Option<Region>,
     ) -> Result<Bytes, RequestError> {
         let body = body::read(body, self.limits.body).await?;
-        let region = self.authenticator.authenticate(head, &body, SystemTime::now())?;
+        let region = self.authenticator.authenticate(caller, head, &body, SystemTime::now())?;
         *region_for_log = Some(region.clone());
         let input = protocol.read(&body)?;
         Ok(self.account.call(operation, &region, &input, &protocol).await?)

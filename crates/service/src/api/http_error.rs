@@ -17,6 +17,11 @@ pub(super) enum HttpError {
     /// rebinding attack.
     #[error("Without --credentials, this service is only called by an IP address or as localhost.")]
     OtherHost,
+    #[error(
+        "This service accepts only the user who runs it, and root. To admit others, start it with --credentials or \
+         --allow-other-users."
+    )]
+    OtherUser,
     #[error("{0}")]
     Serialization(String),
     #[error("This service has no such operation.")]
@@ -42,7 +47,7 @@ impl HttpError {
             Self::IncompleteSignature(_) => "IncompleteSignatureException",
             Self::UnrecognizedClient => "UnrecognizedClientException",
             Self::InvalidSignature(_) => "InvalidSignatureException",
-            Self::OtherHost => "AccessDeniedException",
+            Self::OtherHost | Self::OtherUser => "AccessDeniedException",
             Self::Serialization(_) | Self::Truncated => "SerializationException",
             Self::UnknownOperation => "UnknownOperationException",
             Self::UnsupportedMediaType(_) => "UnsupportedMediaTypeException",
@@ -57,7 +62,8 @@ impl HttpError {
             Self::MissingAuthenticationToken
             | Self::UnrecognizedClient
             | Self::InvalidSignature(_)
-            | Self::OtherHost => StatusCode::FORBIDDEN,
+            | Self::OtherHost
+            | Self::OtherUser => StatusCode::FORBIDDEN,
             Self::IncompleteSignature(_) | Self::Serialization(_) | Self::Truncated => {
                 StatusCode::BAD_REQUEST
             }

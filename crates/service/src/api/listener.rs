@@ -17,6 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::ApiServer;
+use super::auth::caller::Caller;
 use super::handler::handle;
 use super::route::MAX_HEAD;
 use hsmd::serving::server;
@@ -50,6 +51,7 @@ impl Listener {
     /// Serves until `stop` is cancelled, and then drains the pending requests.
     pub async fn serve(self, api: ApiServer, stop: CancellationToken) {
         let api = Arc::new(api);
+        let address = self.address;
         let tasks = TaskTracker::new();
         let permits = Arc::new(Semaphore::new(api.limits.connections));
         while let Some((tcp, client)) = server::accept(&self.listener, &stop).await {
@@ -59,7 +61,8 @@ impl Listener {
             let stop = stop.clone();
             tasks.spawn(async move {
                 let _permit = permit;
-                if let Err(error) = serve_connection(tcp, api, &stop).await {
+                let caller = api.authenticator.identify(client, address).await;
+                if let Err(error) = serve_connection(tcp, caller, api, &stop).await {
                     tracing::debug!(%client, %error, "connection ended");
                 }
             });
@@ -74,6 +77,7 @@ impl Listener {
 
 async fn serve_connection(
     tcp: TcpStream,
+    caller: Caller,
     api: Arc<ApiServer>,
     stop: &CancellationToken,
 ) -> hyper::Result<()> {
@@ -82,7 +86,7 @@ async fn serve_connection(
     }
     let service = service_fn(|request| {
         let api = Arc::clone(&api);
-        async move { Ok::<_, Infallible>(handle(&api, request).await) }
+        async move { Ok::<_, Infallible>(handle(&api, caller, request).await) }
     });
     let mut http = http1::Builder::new();
     // If a request's line and headers overflow hyper's buffer, hyper refuses the request without an AWS exception. So

@@ -2,19 +2,22 @@
 //! credential scope of its signature, as in `Credential=<key>/<date>/<region>/cloudhsm/aws4_request`.
 
 mod authorization;
+pub mod caller;
 pub mod credentials;
 mod signature;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::SystemTime;
 
 use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
+use tokio::task::spawn_blocking;
 
 use super::http_error::HttpError;
 use crate::model::names::Region;
 use authorization::Authorization;
+use caller::Caller;
 use credentials::Credentials;
 
 /// Checks the signatures of requests.
@@ -28,6 +31,8 @@ pub struct Authenticator {
 pub enum AccessPolicy {
     /// Any caller. Signatures are optional and are not verified.
     Everybody,
+    /// Only the user of this machine who runs the service, and root. Signatures are optional and are not verified.
+    ServiceUser,
     /// Only callers who sign with one of these credentials.
     Owners(Credentials),
 }
@@ -39,16 +44,28 @@ impl Authenticator {
         Self { policy, default_region }
     }
 
+    /// Identifies the caller of a new connection, if the policy depends on that.
+    pub(super) async fn identify(&self, client: SocketAddr, server: SocketAddr) -> Caller {
+        match self.policy {
+            AccessPolicy::ServiceUser => {
+                spawn_blocking(move || Caller::of(client, server)).await.unwrap_or(Caller::Other)
+            }
+            AccessPolicy::Everybody | AccessPolicy::Owners(_) => Caller::Other,
+        }
+    }
+
     /// Authenticates a request and returns its region.
     pub(super) fn authenticate(
         &self,
+        caller: Caller,
         request: &Parts,
         body: &[u8],
         now: SystemTime,
     ) -> Result<Region, HttpError> {
         let header = request.headers.get(AUTHORIZATION).map(|value| value.to_str().unwrap_or_default());
         match (header, &self.policy) {
-            (None, AccessPolicy::Everybody) => {
+            (_, AccessPolicy::ServiceUser) if caller != Caller::ServiceUser => Err(HttpError::OtherUser),
+            (None, AccessPolicy::Everybody | AccessPolicy::ServiceUser) => {
                 check_host(request)?;
                 Ok(self.default_region.clone())
             }
@@ -57,7 +74,7 @@ impl Authenticator {
                 let signed = Authorization::parse(header)?;
                 match policy {
                     AccessPolicy::Owners(known) => signature::verify(request, body, &signed, known, now)?,
-                    AccessPolicy::Everybody => check_host(request)?,
+                    AccessPolicy::Everybody | AccessPolicy::ServiceUser => check_host(request)?,
                 }
                 parse_region(signed.scope.region)
             }
@@ -65,7 +82,7 @@ impl Authenticator {
     }
 }
 
-/// Prevents DNS rebinding. If the service requires no credentials, any local program may call it, but a web page must
+/// Prevents DNS rebinding. If the service requires no credentials, a local program may call it, but a web page must
 /// not. A page could do so by making its own host name resolve to this machine. The `Host` header would then have that
 /// name, so only `localhost`, its subdomains and IP addresses are accepted.
 fn check_host(request: &Parts) -> Result<(), HttpError> {
