@@ -1,18 +1,22 @@
 //! `hsmd audit`: prints, exports, prunes and verifies the audit log.
 
+use std::cell::RefCell;
+use std::iter;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use hsm::audit::{AuditHead, AuditRecord, Senders};
-use hsmd::auditing::line;
 use hsmd::auditing::log::{self, Log};
 use hsmd::auditing::segment::Segment;
 use hsmd::auditing::selection::{Selection, parse_time};
+use hsmd::auditing::timeline::{Detail, Entry, Timeline};
+use hsmd::auditing::{brief, line};
 use hsmd::storage::directory::is_cluster_directory;
 use protocol::key::KeyHandle;
 
 use super::error::HsmdError;
 use super::members::for_each_member;
+use super::output::report;
 use super::{ignore_signals, print};
 use crate::ui::write_stdout;
 
@@ -49,13 +53,20 @@ pub(super) struct PrintArguments {
     /// Print one JSON object per line
     #[arg(long)]
     json: bool,
+    /// Print one line for each command, for all HSMs together, without successful logins, logouts and replication
+    #[arg(long, conflicts_with = "json")]
+    brief: bool,
+    /// With --brief, also print successful logins, logouts, replication, and each copy of a new key
+    #[arg(long, requires = "brief")]
+    all: bool,
     /// Print only the commands that this user has sent, or that name this user
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
     /// Print only the commands that name this key
     #[arg(long, value_name = "HANDLE")]
     key: Option<u32>,
-    /// Print only the records from this time on, such as 2027-01-05 (in UTC) or 2027-01-05T12:00:00+01:00
+    /// Print only the records from this time on, such as 2027-01-05 (in UTC), 2027-01-05T12:00:00+01:00, or an age such
+    /// as 7d or 2h
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     since: Option<u64>,
     /// Print only the records before this time
@@ -64,20 +75,44 @@ pub(super) struct PrintArguments {
 }
 
 pub(super) fn print_log(
-    PrintArguments { dir, json, user, key, since, until }: PrintArguments,
+    PrintArguments { dir, json, brief, all, user, key, since, until }: PrintArguments,
 ) -> Result<(), HsmdError> {
     let dir = dir.unwrap_or_default();
     let selection = Selection { user, key: key.map(KeyHandle), since, until };
-    if !is_cluster_directory(&dir) {
-        let write = if json { line::write } else { ToString::to_string };
-        return print_selected(&dir, &selection, |record, _| write(record));
+    if brief {
+        print_events(&dir, &selection, if all { Detail::All } else { Detail::Commands })?;
+    } else {
+        print_records(&dir, &selection, if json { Format::Json } else { Format::Aws })?;
+    }
+
+    if let Some(key) = key {
+        report(&format!(
+            "hsmd: the use of a key, as for signing or decrypting, is not logged, so this does not show who has used \
+             key {key}"
+        ));
+    }
+    Ok(())
+}
+
+/// The form in which a whole record is printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Format {
+    Aws,
+    Json,
+}
+
+/// Prints the selected records of each HSM in turn.
+fn print_records(dir: &Path, selection: &Selection, format: Format) -> Result<(), HsmdError> {
+    if !is_cluster_directory(dir) {
+        let write = if format == Format::Json { line::write } else { ToString::to_string };
+        return print_selected(dir, selection, |record, _| write(record));
     }
 
     // In a cluster's log, each record also names its member and, if it is known, the sender.
-    for_each_member(&dir, |member| {
+    for_each_member(dir, |member| {
         let hsm = member.name();
-        print_selected(&member.directory, &selection, |record, sender| {
-            if json {
+        print_selected(&member.directory, selection, |record, sender| {
+            if format == Format::Json {
                 return line::write_with_sender(record, &hsm, sender);
             }
             let sender = sender.map(|sender| format!("Sender : {}\n", sender.escape_default()));
@@ -104,6 +139,41 @@ fn print_selected(
         ))
     })?;
     Ok(())
+}
+
+/// Verifies the logs of all HSMs, and prints one line for each selected event. If a log cannot be read or is broken, the
+/// events of the other logs are still printed.
+fn print_events(dir: &Path, selection: &Selection, detail: Detail) -> Result<(), HsmdError> {
+    let errors = RefCell::new(Vec::new());
+    let mut timeline = Timeline::new(detail);
+    let mut hsms = Vec::new();
+    let mut add_log = |directory: &Path, name: String| {
+        let records = Log::open(directory)?.records();
+        timeline.add(
+            records.map_while(|record| record.map_err(|error| errors.borrow_mut().push(error.into())).ok()),
+        );
+        hsms.push(name);
+        Ok(())
+    };
+    let opened = if is_cluster_directory(dir) {
+        for_each_member(dir, |member| add_log(&member.directory, member.name()))
+    } else {
+        add_log(dir, dir.display().to_string())
+    };
+    if let Err(error) = opened {
+        // An empty log stands for the unreadable ones, so that no line claims that all HSMs have its event.
+        timeline.add(iter::empty());
+        errors.borrow_mut().push(error);
+    }
+
+    // Whole events are selected. A time between two records of an event would otherwise hide one of its HSMs.
+    let is_selected = |entry: &Entry| {
+        selection.includes(&entry.record, entry.sender.as_ref().map(|(_, name)| name.as_str()))
+    };
+    for event in timeline.filter(|event| event.entries().any(is_selected)) {
+        print_record(&brief::describe(&event, &hsms))?;
+    }
+    HsmdError::of_all(errors.take())
 }
 
 /// Prints a record as it is. Sanitizing it could change a value that its hash covers.

@@ -7,8 +7,12 @@ use std::{fs, io};
 use testutils::cluster::Cluster;
 use testutils::process::{Exited, Process, hsmd, run};
 
-const READERS: [&[&str]; 3] =
-    [&["audit", "hsm0"], &["audit", "export", "hsm0", "partial"], &["audit", "verify", "hsm0"]];
+const READERS: [&[&str]; 4] = [
+    &["audit", "hsm0"],
+    &["audit", "hsm0", "--brief"],
+    &["audit", "export", "hsm0", "partial"],
+    &["audit", "verify", "hsm0"],
+];
 
 #[test]
 fn reading_fails_if_the_hsm_stops() {

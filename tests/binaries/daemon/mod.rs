@@ -1,6 +1,7 @@
 //! `hsmd` and its maintenance commands: stores, backups, certificates, logs and metrics.
 
 mod audit;
+mod audit_brief;
 mod audit_interrupted;
 mod audit_shares;
 mod backup;

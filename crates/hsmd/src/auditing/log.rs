@@ -3,8 +3,8 @@
 //! A running HSM is asked through its control socket. The store of a stopped HSM is opened directly. A *head* is a
 //! position in the log's hash chain: a record's sequence number and hash.
 
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{io, vec};
 
 use crate::serving::control::{self, ControlRequest};
 use crate::storage::directory::{DirectoryError, HsmDirectory, hsm_directories};
@@ -29,6 +29,18 @@ enum Source {
     Running,
     /// The store, and the end of the log according to the HSM's state.
     Stopped(Box<Store>, AuditHead),
+}
+
+/// The records of a log, oldest first, of which only one batch is in memory at a time. An error is the last item.
+///
+/// If the hash chain is broken, all records are still returned, and the first break follows them.
+pub struct Records {
+    log: Log,
+    batch: vec::IntoIter<AuditRecord>,
+    /// The head after the last record that was returned.
+    head: AuditHead,
+    first_break: Option<ChainError>,
+    has_ended: bool,
 }
 
 /// An error from reading or pruning an audit log.
@@ -79,33 +91,21 @@ impl Log {
     /// Returns the first error of `visit`, or else the first break in the chain. Also fails if a running HSM stops, or
     /// prunes unread records, before the end of its log is reached.
     pub fn read<E: From<LogError>>(
-        &self,
+        self,
         mut visit: impl FnMut(&AuditRecord) -> Result<(), E>,
     ) -> Result<AuditHead, E> {
-        let mut head = self.pruned.clone();
-        let mut first_break = None;
-        loop {
-            let mut records = self.records_after(head.sequence)?;
-            // An HSM returns record 0 again when asked for the records after 0, so drop what was already
-            // read.
-            records.retain(|record| record.sequence >= head.next_sequence());
-            for record in &records {
-                visit(record)?;
-                if let Err(reason) = head.follow(record) {
-                    first_break = first_break.or(Some(reason));
-                    // Resume the chain at this record, so that the remaining records are visited, too.
-                    head = record.head();
-                }
-            }
-            if records.is_empty() {
-                break;
-            }
+        let mut records = self.records();
+        for record in &mut records {
+            visit(&record?)?;
         }
-        let broken = first_break.or_else(|| self.check_truncation(&head));
-        match broken {
-            Some(broken) => Err(LogError::Broken(self.directory.clone(), broken).into()),
-            None => Ok(head),
-        }
+        Ok(records.head)
+    }
+
+    /// Returns the records that [`read`](Self::read) would visit.
+    #[must_use]
+    pub fn records(self) -> Records {
+        let head = self.pruned.clone();
+        Records { log: self, batch: vec::IntoIter::default(), head, first_break: None, has_ended: false }
     }
 
     /// Returns the next batch of records after a sequence number. The batch is empty at the end of the log.
@@ -141,6 +141,42 @@ impl Log {
             Source::Stopped(_, expected) if expected != end => Some(ChainError::Unchained(end.sequence)),
             Source::Running | Source::Stopped(..) => None,
         }
+    }
+}
+
+impl Iterator for Records {
+    type Item = Result<AuditRecord, LogError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if self.has_ended {
+            return None;
+        }
+        let item = self.read_next().transpose();
+        self.has_ended = !matches!(item, Some(Ok(_)));
+        item
+    }
+}
+
+impl Records {
+    fn read_next(&mut self) -> Result<Option<AuditRecord>, LogError> {
+        if self.batch.as_slice().is_empty() {
+            let mut records = self.log.records_after(self.head.sequence)?;
+            // An HSM returns record 0 again when asked for the records after 0, so drop what was already read.
+            records.retain(|record| record.sequence >= self.head.next_sequence());
+            self.batch = records.into_iter();
+        }
+
+        let Some(record) = self.batch.next() else {
+            let broken = self.first_break.take().or_else(|| self.log.check_truncation(&self.head));
+            return broken
+                .map_or(Ok(None), |broken| Err(LogError::Broken(self.log.directory.clone(), broken)));
+        };
+        if let Err(reason) = self.head.follow(&record) {
+            self.first_break.get_or_insert(reason);
+            // Resume the chain at this record, so that the remaining records are returned, too.
+            self.head = record.head();
+        }
+        Ok(Some(record))
     }
 }
 

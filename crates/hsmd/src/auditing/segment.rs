@@ -99,13 +99,14 @@ impl Segment {
     pub fn of(directory: &Path, mut on_head: impl FnMut(&AuditHead)) -> Result<Self, SegmentError> {
         let log = Log::open(directory)?;
         let mut first = None;
-        on_head(&log.pruned);
+        let from = log.pruned.clone();
+        on_head(&from);
         let to = log.read(|record| {
             first.get_or_insert(record.sequence);
             on_head(&record.head());
             Ok::<(), SegmentError>(())
         })?;
-        Ok(Self::new(log.pruned, first, to))
+        Ok(Self::new(from, first, to))
     }
 
     /// Reads and verifies an exported segment, as [`of`](Self::of) does for a log.

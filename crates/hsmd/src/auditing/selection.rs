@@ -1,5 +1,7 @@
 //! Selects the audit records that `hsmd audit` prints.
 
+use std::time::Duration;
+
 use time::format_description::well_known::{Iso8601, Rfc3339};
 use time::{Date, OffsetDateTime};
 
@@ -35,14 +37,21 @@ impl Selection {
     }
 }
 
-/// Parses a time in RFC 3339, or a date, which stands for its start in UTC. Returns microseconds since the Unix epoch.
+/// Parses a time in RFC 3339, a date, which stands for its start in UTC, or a duration such as `7d`, which stands for
+/// that long ago. Returns microseconds since the Unix epoch, or 0 for an earlier time.
 ///
 /// # Errors
 ///
-/// The error gives the two forms.
+/// The error gives the three forms.
 pub fn parse_time(text: &str) -> Result<u64, &'static str> {
     let date = || Date::parse(text, &Iso8601::DATE).ok().filter(|_| text.len() == "2027-01-05".len());
     let time = OffsetDateTime::parse(text, &Rfc3339).ok().or_else(|| Some(date()?.midnight().assume_utc()));
-    let time = time.ok_or("expected a date or a time, such as 2027-01-05 or 2027-01-05T12:00:00Z")?;
+    let time = time.or_else(|| humantime::parse_duration(text).ok().map(ago));
+    let time =
+        time.ok_or("expected a date, a time or an age, such as 2027-01-05, 2027-01-05T12:00:00Z, 7d or 2h")?;
     Ok(u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0))
+}
+
+fn ago(age: Duration) -> OffsetDateTime {
+    OffsetDateTime::now_utc().saturating_sub(age.try_into().unwrap_or(time::Duration::MAX))
 }

@@ -29,6 +29,10 @@ use hsm::{Event, Hsm, Replay, StoredFormatError};
 /// The size of redb's page cache, in bytes. Its default is 1 GiB, for each HSM.
 const CACHE_SIZE: usize = 16 * 1024 * 1024;
 
+/// The size of the page cache of a store that is only read. Such a store is read from start to end, so a larger cache
+/// would only fill up, and `hsmd audit --brief` has the stores of all HSMs open at once.
+const READING_CACHE_SIZE: usize = 256 * 1024;
+
 /// How long to wait for the lock. The kernel releases a killed hsmd's lock only when its last thread has
 /// exited, and a service manager may start the next hsmd before that.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
@@ -149,7 +153,7 @@ impl Store {
     pub fn open_to_read(path: &Path) -> Result<(Self, Hsm), StoreError> {
         let file = File::open(path)?;
         lock(|| file.try_lock_shared())?;
-        Self::verify(&builder(), file, Some(path))
+        Self::verify(builder().set_cache_size(READING_CACHE_SIZE), file, Some(path))
     }
 
     /// Opens a store on a backend other than a file. If the backend is empty, creates the store with
