@@ -56,6 +56,10 @@ fn a_foreground_hsm_refuses_changes_and_leaves_the_file_at_its_path_alone() {
         ("tar -xf snapshot.tar", "true"),
         ("rm -r cluster; tar -xf snapshot.tar", "true"),
         ("rm -r cluster/hsm0", "tar -xf snapshot.tar"),
+        // In these cases, the open file still has a name.
+        ("mv cluster/hsm0/hsm.redb old; tar -xf snapshot.tar", "true"),
+        ("ln cluster/hsm0/hsm.redb link; tar -xf snapshot.tar", "true"),
+        ("ln cluster/hsm0/hsm.redb link; rm -r cluster; tar -xf snapshot.tar", "true"),
     ] {
         let cluster = Cluster::activated(1);
         let snapshot = fs::read(cluster.path("hsm0/hsm.redb")).unwrap();
@@ -72,6 +76,27 @@ fn a_foreground_hsm_refuses_changes_and_leaves_the_file_at_its_path_alone() {
         assert_eq!(daemon.end().with_code(0).stderr.matches(CAUSE).count(), 1, "{deletion}");
         assert!(fs::read(cluster.path("hsm0/hsm.redb")).unwrap() == snapshot, "{deletion}");
     }
+}
+
+#[test]
+fn a_store_that_has_made_way_for_another_file_has_every_acknowledged_change() {
+    let cluster = Cluster::activated(1);
+    beside(&cluster, "cp -a cluster/hsm0/hsm.redb saved").with_code(0);
+    start(&cluster);
+    let login = "loginHSM CU dave davepass1\n";
+    cluster.play(&login_and_create_dave()).with_code(0);
+
+    for line in
+        ["mv cluster/hsm0/hsm.redb old; cp -a saved cluster/hsm0/hsm.redb", "mv old cluster/hsm0/hsm.redb"]
+    {
+        beside(&cluster, line).with_code(0);
+        assert!(cluster.play(login).with_code(1).stdout.contains(REFUSAL));
+        let status = beside(&cluster, "hsmd status cluster").with_code(3).stdout;
+        assert!(status.contains("deleted or replaced"), "{status}");
+    }
+
+    beside(&cluster, "hsmd stop cluster; hsmd start cluster").with_code(0);
+    cluster.play(login).with_code(0);
 }
 
 #[test]

@@ -1,21 +1,22 @@
-//! A store's open file, which notices if it is deleted or overwritten.
+//! A store's open file, which notices if it is deleted, replaced or overwritten.
 //!
-//! If `rm` deletes the file, or `tar` puts another in its place, writes still succeed, but are lost when the process
-//! ends. If `cp` overwrites the file, a write would corrupt the new contents, or silently undo them. Either way, the
-//! file is *lost*, and is never written again.
+//! If `rm` deletes the file, or another file takes its name, writes still succeed, but the HSM's next start lacks them.
+//! If `cp` overwrites the file, a write would corrupt the new contents, or silently undo them. Either way, the file
+//! is *lost*, and is never written again.
 //!
 //! After a failure the store is reopened from this file, not from its path, which may lead to another store by then.
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use redb::StorageBackend;
 
+use super::name::StoreName;
 use crate::storage::disk;
-use crate::storage::private_files::{Durability, parent};
+use crate::storage::private_files::Durability;
 
 /// The number of bytes of redb's header. Every commit changes it, so two states of a store differ in it.
 const HEADER_SIZE: usize = 320;
@@ -30,12 +31,9 @@ pub(crate) struct StoreFile(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     file: File,
-    /// The directory in which the file was opened, under whatever name that has now.
-    directory: File,
+    name: StoreName,
     /// A file that is not durable is neither synced nor watched.
     durability: Durability,
-    /// Some file systems report 0 links for every file, so that a deletion cannot be noticed.
-    counts_links: bool,
     /// What this process has left in the file, or `None` once the file has had anything else.
     expected: Mutex<Option<Outline>>,
 }
@@ -76,21 +74,19 @@ impl Outline {
 impl StoreFile {
     /// Wraps the file at `path`, which this process has created or locked.
     pub(super) fn new(file: File, path: &Path, durability: Durability) -> io::Result<Self> {
-        let directory = File::open(parent(path))?;
-        let counts_links = file.metadata()?.nlink() > 0;
+        let name = StoreName::new(&file, path)?;
         let expected = Mutex::new(Some(Outline::of(&file)?));
-        Ok(Self(Arc::new(Shared { file, directory, durability, counts_links, expected })))
+        Ok(Self(Arc::new(Shared { file, name, durability, expected })))
     }
 
-    /// Returns whether the file has been deleted or overwritten. If the system cannot tell, the answer is no.
+    /// Returns whether the file has been deleted, replaced or overwritten. If the system cannot tell, the answer is no.
     pub(crate) fn is_lost(&self) -> bool {
-        let is_deleted = || self.0.counts_links && self.0.file.metadata().is_ok_and(|it| it.nlink() == 0);
-        self.is_watched() && (is_deleted() || self.unless_overwritten().is_err())
+        self.is_watched() && (self.0.name.has_left(&self.0.file) || self.unless_overwritten().is_err())
     }
 
     /// Returns whether the disk accepts writes again.
     pub(crate) fn takes_writes(&self) -> bool {
-        disk::check_writable(&self.0.file, &self.0.directory).is_ok()
+        disk::check_writable(&self.0.file, &self.0.name.directory).is_ok()
     }
 
     pub(super) fn refuse_if_lost(&self) -> io::Result<()> {

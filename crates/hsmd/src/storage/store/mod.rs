@@ -16,6 +16,7 @@ pub mod audit;
 mod file;
 mod header;
 mod journal;
+mod name;
 mod opening;
 mod overlay;
 mod quiet_panics;
