@@ -9,8 +9,8 @@ use super::client_file::ClientFile;
 use super::console_file::ConsoleFile;
 use super::replace::{ChangeKind, ConfigFile, ReplaceError};
 use super::{
-    CLIENT_FILE, CONSOLE_FILE, ClusterSelector, Component, ConfigTemplate, ConfigureError, Files,
-    Pkcs11Settings, Plan, path_text, warnings,
+    AvailabilityCheck, CLIENT_FILE, CONSOLE_FILE, ClusterSelector, Component, ConfigTemplate, ConfigureError,
+    Files, Pkcs11Settings, Plan, path_text, warnings,
 };
 use files::{limit, read_text, unreadable};
 
@@ -85,8 +85,7 @@ impl Files {
             let settings = Pkcs11Settings {
                 servers: servers.clone(),
                 ca_file: Some(directory.join(CA_FILE_NAME)),
-                // With only one HSM, no key can have two copies, so that check is turned off.
-                needs_two_copies: (servers.len() < 2).then_some(false),
+                availability_check: (servers.len() < 2).then_some(AvailabilityCheck::AwaitsSecondHsm),
                 ..Pkcs11Settings::default()
             };
             let file = ConfigFile::open_or_create(

@@ -33,7 +33,9 @@ pub(crate) use advice::{
     advice, describe_config_error, describe_missing_installation, exec_advice, update_command,
 };
 pub use component::Component;
-pub(crate) use pkcs11_file::{CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster};
+pub(crate) use pkcs11_file::{
+    AvailabilityCheck, CLI_FILE, ClusterSelector, PKCS11_FILE, Pkcs11Settings, remove_cluster,
+};
 pub(crate) use replace::{ReplaceError, Replacement};
 pub(crate) use template::ConfigTemplate;
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::document::Document;
 use super::replace::{ChangeKind, ConfigFile};
 use super::{ConfigTemplate, ConfigureError, HostPort, Plan, path_text};
-use files::config::{PLACEHOLDER, Pkcs11Cluster, Pkcs11Config};
+use files::config::{AWAITS_SECOND_HSM, PLACEHOLDER, Pkcs11Cluster, Pkcs11Config};
 
 /// The path of the PKCS #11 library's configuration in AWS's package.
 pub(crate) const PKCS11_FILE: &str = "/opt/cloudhsm/etc/cloudhsm-pkcs11.cfg";
@@ -32,8 +32,9 @@ pub(crate) struct Pkcs11Settings {
     pub ca_file: Option<PathBuf>,
     /// The client certificate and its private key.
     pub identity: Option<(PathBuf, PathBuf)>,
-    /// Whether a token key must be on two HSMs before it is used.
-    pub needs_two_copies: Option<bool>,
+    /// Whether a token key must be on two HSMs before it is used. If this is `None`, a check that awaits a second HSM is
+    /// turned on when `servers` has that HSM.
+    pub availability_check: Option<AvailabilityCheck>,
     /// Whether applications may store certificates in the HSMs.
     pub stores_certificates: Option<bool>,
     /// Whether an ECDH shared secret may become a key without a key derivation function.
@@ -46,6 +47,16 @@ pub(crate) struct Pkcs11Settings {
     pub options: Vec<(&'static str, Value)>,
     /// Keys and values for `logging`.
     pub logging: Vec<(&'static str, String)>,
+}
+
+/// The state of the key availability check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AvailabilityCheck {
+    On,
+    /// The user has turned the check off, so no later edit turns it on unasked.
+    Off,
+    /// The check is off only because the cluster has a single HSM, on which no key can have two copies.
+    AwaitsSecondHsm,
 }
 
 /// The cluster to edit if the settings have no `cluster_id`, or if no cluster in the file has that ID.
@@ -77,7 +88,7 @@ impl Pkcs11Settings {
     pub(super) fn apply_to(self, file: ConfigFile, which: ClusterSelector) -> Result<Plan, ConfigureError> {
         let values = self.cluster_values()?;
         edit(file, &self.logging, |path, clusters| {
-            if values.is_empty() && self.options.is_empty() {
+            if values.is_empty() && self.options.is_empty() && self.availability_check.is_none() {
                 return Ok(());
             }
 
@@ -85,7 +96,12 @@ impl Pkcs11Settings {
                 .index_to_edit(clusters, which)
                 .ok_or_else(|| ConfigureError::SeveralClusters(path.to_owned()))?;
             if index == clusters.len() {
-                clusters.push(ClusterEntry { text: NEW_CLUSTER.to_owned(), id: None, is_placeholder: false });
+                clusters.push(ClusterEntry {
+                    text: NEW_CLUSTER.to_owned(),
+                    id: None,
+                    is_placeholder: false,
+                    availability_check: AvailabilityCheck::On,
+                });
             }
             let Some(entry) = clusters.get_mut(index) else { return Ok(()) };
 
@@ -96,6 +112,9 @@ impl Pkcs11Settings {
             }
             for (key, value) in &values {
                 cluster.set(&[&["cluster"], *key].concat(), value);
+            }
+            if let Some(check) = self.new_availability_check(entry.availability_check) {
+                check.write(&mut cluster);
             }
             for (key, value) in &self.options {
                 cluster.set(&["cluster", "options", key], value);
@@ -124,6 +143,17 @@ impl Pkcs11Settings {
         })
     }
 
+    /// Returns the state that the key availability check gets, or `None` if it keeps its `current` state.
+    fn new_availability_check(&self, current: AvailabilityCheck) -> Option<AvailabilityCheck> {
+        match (self.availability_check, current) {
+            (Some(AvailabilityCheck::AwaitsSecondHsm), AvailabilityCheck::Off) => None,
+            (None, AvailabilityCheck::AwaitsSecondHsm) if self.servers.len() > 1 => {
+                Some(AvailabilityCheck::On)
+            }
+            (wanted, _) => wanted,
+        }
+    }
+
     /// Returns the values to set in the entry's `cluster` object, each with its path of keys within that object.
     fn cluster_values(&self) -> Result<Vec<(&'static [&'static str], Value)>, ConfigureError> {
         let mut values: Vec<(&'static [&'static str], Value)> = Vec::new();
@@ -142,9 +172,6 @@ impl Pkcs11Settings {
             values.push((&["client_key_path"], path_text(pkey.clone())?.into()));
         }
 
-        if let Some(needs_two) = self.needs_two_copies {
-            values.push((&["options", "disable_key_availability_check"], (!needs_two).into()));
-        }
         if let Some(stores) = self.stores_certificates {
             values.push((&["options", "enable_certificate_storage"], stores.into()));
         }
@@ -158,6 +185,28 @@ impl Pkcs11Settings {
             values.push((&["options", "default_retry_mode"], mode.as_str().into()));
         }
         Ok(values)
+    }
+}
+
+impl AvailabilityCheck {
+    fn of(cluster: &Pkcs11Cluster) -> Self {
+        if cluster.needs_two_copies() {
+            Self::On
+        } else if cluster.awaits_second_hsm() {
+            Self::AwaitsSecondHsm
+        } else {
+            Self::Off
+        }
+    }
+
+    /// Sets this state in an element of the `clusters` array.
+    fn write(self, entry: &mut Document) {
+        entry.set(&["cluster", "options", "disable_key_availability_check"], &(self != Self::On).into());
+        let mark = ["cluster", "options", AWAITS_SECOND_HSM];
+        match self {
+            Self::AwaitsSecondHsm => entry.set(&mark, &true.into()),
+            Self::On | Self::Off => entry.remove(&mark),
+        }
     }
 }
 
@@ -191,12 +240,14 @@ struct ClusterEntry {
     id: Option<String>,
     /// Whether the entry names no real HSM, because all its servers have the template's placeholder address.
     is_placeholder: bool,
+    availability_check: AvailabilityCheck,
 }
 
 impl ClusterEntry {
     fn new((text, cluster): (String, &Pkcs11Cluster)) -> Self {
         let is_placeholder = cluster.servers().iter().all(|server| server.hostname == PLACEHOLDER);
-        Self { text, id: cluster.id().map(str::to_owned), is_placeholder }
+        let availability_check = AvailabilityCheck::of(cluster);
+        Self { text, id: cluster.id().map(str::to_owned), is_placeholder, availability_check }
     }
 }
 

@@ -16,7 +16,9 @@ use service::model::names::{ClusterId, Region};
 
 use super::error::{ProgramError, exit};
 use super::generate::{Artifact, ManualSection, generate};
-use crate::configure::{ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster};
+use crate::configure::{
+    AvailabilityCheck, ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster,
+};
 use crate::ui;
 
 /// The configure tool of one component.
@@ -349,10 +351,11 @@ fn first_cluster_settings(arguments: Arguments) -> Result<Pkcs11Settings, Progra
     ];
 
     Ok(Pkcs11Settings {
-        needs_two_copies: toggle(
+        availability_check: toggle(
             arguments.enable_key_availability_check,
             arguments.disable_key_availability_check,
-        ),
+        )
+        .map(|is_on| if is_on { AvailabilityCheck::On } else { AvailabilityCheck::Off }),
         stores_certificates: toggle(
             arguments.enable_certificate_storage,
             arguments.disable_certificate_storage,

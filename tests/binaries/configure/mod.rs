@@ -1,5 +1,6 @@
 //! `configure` changes the intended values in both files, and nothing else.
 
+mod availability_check;
 mod bundle;
 mod errors;
 mod files;

@@ -40,7 +40,7 @@ pub use console::{Config, ConfigError, ServerConfig};
 pub use home::{Home, exec_directory};
 pub use lenient::{blanked, read};
 pub use log::Log;
-pub use pkcs11::{KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
+pub use pkcs11::{AWAITS_SECOND_HSM, KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};
 pub use placeholder::PLACEHOLDER;
 pub use warning::{Warning, WarningKind};
 

@@ -15,6 +15,9 @@ use super::warning::Warning;
 use super::{lenient, placeholder};
 use protocol::message::{CLIENT_PORT, PORT};
 
+/// The key, in a cluster's `options`, of the mark that [`Pkcs11Cluster::awaits_second_hsm`] reads.
+pub const AWAITS_SECOND_HSM: &str = "availability_check_awaits_second_hsm";
+
 /// The contents of a Client SDK 5 configuration file. Unknown keys in `clusters` and `logging` cause a warning.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Pkcs11Config {
@@ -78,6 +81,9 @@ struct Address {
 #[serde(default)]
 struct Options {
     disable_key_availability_check: bool,
+    /// AWS does not have this option.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    availability_check_awaits_second_hsm: bool,
     /// Off by default, as at AWS.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     enable_certificate_storage: bool,
@@ -162,8 +168,8 @@ impl Pkcs11Config {
         &self.warnings
     }
 
-    /// Creates the configuration of one cluster. With a single HSM, the key availability check is disabled, because it
-    /// requires each token key to be on two HSMs.
+    /// Creates the configuration of one cluster. With a single HSM, the key availability check
+    /// [awaits a second](Pkcs11Cluster::awaits_second_hsm), because it requires each token key to be on two HSMs.
     #[must_use]
     pub fn of(servers: &[(String, u16)], ca_file: &Path) -> Self {
         let address = |(hostname, port): &(String, u16)| Address {
@@ -181,6 +187,7 @@ impl Pkcs11Config {
             client_key_hsm_tls_path: None,
             options: Options {
                 disable_key_availability_check: servers.len() < 2,
+                availability_check_awaits_second_hsm: servers.len() < 2,
                 enable_certificate_storage: true,
                 ..Options::default()
             },
@@ -226,6 +233,13 @@ impl Pkcs11Cluster {
     #[must_use]
     pub fn needs_two_copies(&self) -> bool {
         !self.options.disable_key_availability_check
+    }
+
+    /// Returns whether a tool has turned the key availability check off only because the cluster had a single HSM. The
+    /// tool that gives the file a second HSM then turns the check on. Without this mark, the setting is the user's.
+    #[must_use]
+    pub fn awaits_second_hsm(&self) -> bool {
+        self.options.availability_check_awaits_second_hsm
     }
 
     /// Returns whether applications may store certificates in the HSMs.

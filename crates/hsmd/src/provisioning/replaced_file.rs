@@ -77,7 +77,8 @@ fn add_settings(settings: &mut Settings, keys: &[&str], value: &Value) {
                 // is a server's default name, which repeats the address.
                 let is_address = matches!(key.as_str(), "hostname" | "port")
                     || (key == "name" && fields.get("hostname") == Some(field));
-                if !is_address {
+                // The mark is no setting of the user's, and only explains the value of another setting.
+                if !is_address && key != config::AWAITS_SECOND_HSM {
                     add_settings(settings, &[keys, &[key.as_str()]].concat(), field);
                 }
             }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::comments::keep_copy_unless_plain;
 use crate::storage::directory::{CONFIG, PKCS11_CONFIG};
 use crate::storage::private_files::{WriteError, replace_shared_json};
+use files::config::AWAITS_SECOND_HSM;
 use files::{ReadError, config, unreadable};
 use protocol::device::Member;
 use protocol::message::PORT;
@@ -31,7 +32,7 @@ pub enum EditError {
 }
 
 /// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings are
-/// preserved, and a file with comments is kept as a copy.
+/// preserved, except a key availability check that awaits this member. A file with comments is kept as a copy.
 pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
     // Each file has its list of servers at a different JSON pointer.
     for (name, pointer) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
@@ -45,6 +46,9 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
         let mut config = previous.clone();
         let servers = config.pointer_mut(pointer).and_then(Value::as_array_mut);
         edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
+        if change == Change::Add {
+            resume_availability_check(&mut config);
+        }
         if config != previous {
             keep_copy_unless_plain(&path)?;
             replace_shared_json(&path, &config)?;
@@ -69,5 +73,14 @@ fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
         entry.insert("hostname".to_owned(), member.hostname.clone().into());
         entry.insert("port".to_owned(), member.port.into());
         servers.push(entry.into());
+    }
+}
+
+/// Turns the key availability check on, if it was off only because the cluster had a single HSM.
+fn resume_availability_check(config: &mut Value) {
+    if let Some(Value::Object(options)) = config.pointer_mut("/clusters/0/cluster/options")
+        && options.remove(AWAITS_SECOND_HSM) == Some(true.into())
+    {
+        options.insert("disable_key_availability_check".to_owned(), false.into());
     }
 }
