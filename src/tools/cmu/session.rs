@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 
 use super::advice::refused_login::RefusedLogins;
-use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json, warn_of_new_cluster};
+use super::commands::enable_e2e::{limited_lines, warn_of_limitation_beside_json};
 use super::compare::RecentUsers;
 use super::fan_out::replication::ReplicationNotes;
 use super::{Stop, Tally};
@@ -399,7 +399,6 @@ pub(super) fn report_reconnection(
     };
     console.print(&text);
     warn_of_limitation_beside_json(console, tally, server);
-    warn_of_new_cluster(console, server);
 }
 
 /// Returns the note about a login that the console has repeated.

@@ -56,7 +56,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
     session.record_start(goes_on);
     if goes_on {
         // A server's address may lead to a different HSM when the session reconnects. The operator knows the servers by
-        // number, so from now on a connection fails if it leads to another server's HSM.
+        // number, so from now on a connection fails if it leads to another server's HSM, or to another cluster.
         session.cluster.pin_servers();
         session.hint_at_clusters();
     }

@@ -18,6 +18,7 @@ mod password_descriptors;
 mod password_files;
 mod quiet;
 mod quorum_and_mfa;
+mod reconnection;
 mod request_counts;
 pub(crate) mod script;
 mod second_run;

@@ -18,12 +18,10 @@ const LOGIN: &str = "loginHSM CO admin officer123";
 const KMU_LOGIN: &str = "loginHSM -u CU -s alice -p crypto123";
 const KMU_PROMPT: &str = "Command:";
 const REFUSED: &str = "is at this address; correct the tunnel";
-const CHANGED: &str = "has changed from cluster ";
 
 /// HSMs 0 and 1 are a cluster, and 2 and 3 its clone. Each row has the HSMs of two servers at startup, and for each
 /// server the HSMs that the console then accepts.
-const ACCEPTED: [([usize; 2], [&[usize]; 2]); 2] =
-    [([0, 2], [&[0, 1], &[2, 3]]), ([0, 1], [&[0, 2, 3], &[1, 2, 3]])];
+const ACCEPTED: [([usize; 2], [&[usize]; 2]); 2] = [([0, 2], [&[0, 1], &[2, 3]]), ([0, 1], [&[0], &[1]])];
 
 #[test]
 fn the_console_refuses_every_mix_up_until_the_tunnels_are_corrected() {
@@ -34,11 +32,7 @@ fn the_console_refuses_every_mix_up_until_the_tunnels_are_corrected() {
             let mut session = tunnels.console(&[]);
             tunnels.reopen(&later);
 
-            let mut works = [0, 1].map(|server| accepted[server].contains(&later[server]));
-            // Of two servers that lead to a new HSM, the first claims it.
-            if works[0] && later[0] == later[1] {
-                works[1] = false;
-            }
+            let works = [0, 1].map(|server| accepted[server].contains(&later[server]));
             let output = session.command(LOGIN);
             let logged_in = [0, 1].map(|server| output.contains(&format!("success on server {server}")));
             assert_eq!(logged_in, works, "{first:?}, then {later:?}: {output}");
@@ -46,10 +40,6 @@ fn the_console_refuses_every_mix_up_until_the_tunnels_are_corrected() {
 
             tunnels.reopen(&first);
             assert_eq!(session.command(LOGIN).matches("loginHSM success").count(), 2, "{first:?}, {later:?}");
-
-            let moved = (0..2).filter(|server| works[*server] && first[*server] / 2 != later[*server] / 2);
-            let log = session.end().stderr;
-            assert_eq!(log.matches(CHANGED).count(), moved.count(), "{first:?}, then {later:?}: {log}");
         }
     }
 }
@@ -127,7 +117,6 @@ fn a_server_that_was_down_at_startup_accepts_any_unclaimed_hsm() {
 
         tunnels.reopen(&[0, hsm]);
         assert_eq!(session.command(LOGIN).contains("success on server 1"), hsm != 0);
-        assert!(!session.end().stderr.contains(CHANGED));
     }
 }
 
@@ -141,11 +130,10 @@ fn an_earlier_hsm_stays_claimed_but_not_that_of_a_limited_connection() {
     let mut session = tunnels.console(&[]);
     fs::rename(hidden, certificate).unwrap();
 
-    for (hsms, trusted) in [([0, 1], 2), ([2, 1], 2), ([2, 0], 1)] {
+    for (hsms, trusted) in [([0, 1], 2), ([2, 1], 1), ([2, 0], 0)] {
         tunnels.reopen(&hsms);
         assert_eq!(session.command("enable_e2e").matches("E2E enabled").count(), trusted, "{hsms:?}");
     }
-    assert_eq!(session.end().stderr.matches(CHANGED).count(), 1);
 }
 
 #[test]

@@ -3,8 +3,6 @@
 //! The certificates alone do not show that. One CA may sign the certificates of many clusters, and a *clone*, which is
 //! a cluster restored from another's backup, even has the same key as its original. So HSMs also send a cluster ID.
 
-use std::fmt;
-
 use super::{Cluster, Server};
 use protocol::message::ClusterId;
 use wire::certificate;
@@ -63,14 +61,6 @@ impl Server {
     #[must_use]
     pub fn is_foreign_to(&self, other: &Self) -> bool {
         self.identity().zip(other.identity()).is_some_and(|(own, other)| own != other)
-    }
-}
-
-/// Names the cluster by the first 8 bytes of its ID.
-impl fmt::Display for ClusterIdentity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ClusterId(id) = self.id;
-        write!(f, "cluster {:016x}", u64::from_be_bytes(id.first_chunk().copied().unwrap_or_default()))
     }
 }
 

@@ -110,7 +110,11 @@ impl Cluster {
 pub(super) async fn request_members(cluster: &mut Cluster, number: usize) -> Result<Vec<Member>, String> {
     let mut results = cluster.read(&[number], ListMembers).await.map_err(|error| error.to_string())?;
     let members = results.pop().transpose().map_err(|error| error.to_string())?;
-    sorted(members.unwrap_or_default())
+    let members = sorted(members.unwrap_or_default())?;
+    if let Some(server) = cluster.servers.get_mut(number) {
+        server.history.members.clone_from(&members);
+    }
+    Ok(members)
 }
 
 fn sorted(mut members: Vec<Member>) -> Result<Vec<Member>, String> {

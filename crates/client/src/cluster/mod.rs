@@ -83,7 +83,6 @@ use wire::Limits;
 
 pub use call::CompletedCall;
 pub use change::{ChangeOutcome, Choice, PreparedChange, Supervisor};
-pub use history::ClusterChange;
 #[doc(hidden)]
 pub use home::covers;
 pub use identity::MixedClustersError;
@@ -132,7 +131,7 @@ pub struct Cluster {
     pub(crate) approved: Vec<Vec<u8>>,
     /// The only cluster that new connections may lead to, or `None` if there is no such restriction.
     pub(crate) required_cluster: Option<ClusterIdentity>,
-    /// Whether a new connection fails if it leads to the HSM or the cluster of another server: see
+    /// Whether a new connection fails if it leads to another server's HSM, or to another cluster: see
     /// [`pin_servers`](Self::pin_servers).
     are_servers_pinned: bool,
     /// Whether injected faults must not count the current requests: see [`uncounted`](Self::uncounted).

@@ -60,9 +60,6 @@ impl Action for EnableE2e {
             }
         }
         session.console.print(&text);
-        for server in untrusted.iter().filter_map(|number| session.core.cluster.servers().get(*number)) {
-            warn_of_new_cluster(session.core.console, server);
-        }
 
         let are_all_trusted = untrusted.iter().all(|number| is_connected_and_trusted(session, *number));
         if are_all_trusted {
@@ -138,16 +135,6 @@ pub(in crate::tools::cmu) fn warn_of_limitation_beside_json(
         && let Some(limitation) = server.limitation()
     {
         console.warn(&format!("warning: {server} is in limited commands mode: {limitation}"));
-    }
-}
-
-/// Warns if a server's address now leads to another cluster than it did before. A return to the first cluster is no
-/// reason to warn: if the address leads to cluster A, then to B, and then to A again, only B causes a warning.
-pub(in crate::tools::cmu) fn warn_of_new_cluster(console: &mut dyn Console, server: &Server) {
-    if let Some(change) = server.cluster_change() {
-        console.warn(&format!(
-            "warning: {server} has changed {change}; unless the cluster was restored, correct the tunnel or the address"
-        ));
     }
 }
 
