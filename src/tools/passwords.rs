@@ -9,16 +9,17 @@ use crate::ui::{Console, redact_every_word};
 pub(super) enum PasswordOrigin {
     /// A word of the command itself.
     Command,
-    /// A line of a script, which answers a prompt.
-    ScriptLine,
-    /// What was typed at a prompt, or comes from a variable, a file or a descriptor.
+    /// A line of a file or a pipe, where blanks at the end are invisible. For example, `echo secret12 > file` in cmd.exe
+    /// writes such a blank. The line may be that of a script, which answers a prompt.
+    Line,
+    /// What was typed at a prompt, or comes from a variable.
     Elsewhere,
 }
 
 impl PasswordOrigin {
     /// Returns the origin of the answer to a password prompt on this console.
     pub(super) fn of_prompt(console: &dyn Console) -> Self {
-        if console.place().is_some() { Self::ScriptLine } else { Self::Elsewhere }
+        if console.place().is_some() { Self::Line } else { Self::Elsewhere }
     }
 }
 
@@ -36,7 +37,7 @@ pub(super) fn check_new_password(
             .to_owned()
     } else if password.contains('\u{feff}') {
         "contains an invisible byte order mark; save its file without that mark".to_owned()
-    } else if origin == PasswordOrigin::ScriptLine && password.ends_with(char::is_whitespace) {
+    } else if origin == PasswordOrigin::Line && password.ends_with(char::is_whitespace) {
         "ends with blanks; remove them from its line".to_owned()
     } else if origin == PasswordOrigin::Command && files::names_password_source(password) {
         format!("looks like a variable or an option, but would be taken literally; {sources}")

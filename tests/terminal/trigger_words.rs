@@ -41,7 +41,7 @@ fn misuse(name: &str) -> String {
 /// Returns the hints and warnings of a script: standard error, without the banner, and the errors that repeat standard output.
 fn advice(name: &str) -> String {
     let home = tempfile::tempdir().unwrap();
-    fs::write(home.path().join("spaced"), "crypto123 \n").unwrap();
+    fs::write(home.path().join("spaced"), " crypto123\n").unwrap();
     let mut command = console(&["--dev", "1", "--yes", "--on-refusal", "abort"]);
     let log = run(command.current_dir(home.path()), &misuse(name)).stderr;
     let (_, log) = log.split_once("help lists the commands").unwrap();
@@ -54,7 +54,7 @@ fn no_hint_or_warning_has_the_word_whatever_the_names() {
     for hint in [
         "not activated yet",
         "has no secret",
-        "ends with whitespace,",
+        "begins with whitespace,",
         "resets no secret",
         "different credentials",
     ] {

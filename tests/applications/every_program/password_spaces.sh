@@ -1,11 +1,7 @@
 # shellcheck shell=bash disable=SC1091,SC2016,SC2034,SC2154
 source "$PROJECT/tests/applications/every_program/password_uses.sh"
 
-# The other sources of a password: a file, a descriptor, and for a login a prompt.
-changes+=(
-    'officer "changePswd CU app -file password" y'
-    'officer "changePswd CU app -fd 7" y 7<password'
-)
+# The other sources of a password for a login: a file and a prompt.
 logins+=(
     'printf "%s\n" "loginHSM CU app -hpswd" "$PASSWORD" | cloudhsm_mgmt_util "$config"'
     'cloudhsm_mgmt_util "$config" -c "loginHSM CU app -file password"'

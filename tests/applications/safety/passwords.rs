@@ -18,6 +18,11 @@ fn a_new_password_that_is_a_slip_is_refused() {
         ends 1 'line break' create --password $'secret12\n'
         ends 1 'ends with blanks' co 'createUser CU dave -hpswd' 'secret12 ' 'secret12 '
         printf 'secret12 \nsecret12 \n' > lines; ends 1 'ends with blanks' create < lines
+        for blank in ' ' '\t'; do
+            printf "secret12$blank\r\n" > saved
+            ends 1 'ends with blanks' co 'createUser CU dave -file saved'
+            ends 1 'ends with blanks' co 'changePswd CO admin -fd 3' 3< saved
+        done
         fails grep dave <(co listUsers)
 
         # These set the password that they show, with which the user can then log in.

@@ -33,7 +33,7 @@ fn every_form_of_a_password_file_is_the_same_password() {
     }
 }
 
-/// Trailing spaces are invisible in a file, but may be part of a password.
+/// Trailing spaces are invisible in a file, so no file sets such a password. But an existing password may have them.
 #[test]
 fn trailing_spaces_are_part_of_a_password_and_are_reported() {
     let cluster = Cluster::activated(1);
@@ -49,7 +49,10 @@ fn trailing_spaces_are_part_of_a_password_and_are_reported() {
         cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU {name} -file {file}\ny\n"))
     };
     let login = |name: &str, file: &str| cluster.play(&format!("loginHSM CU {name} -file {file}\n"));
-    assert!(create("alice", blank).with_code(0).stderr.contains(words));
+    assert!(create("alice", blank).with_code(1).stdout.contains("ends with blanks"));
+    let script = format!("loginHSM CO admin {CO_PASSWORD}\ncreateUser CU alice -env NEW\ny\n");
+    let created = run(console(&[utf8(&cluster.config())]).env("NEW", "crypto12 "), &script);
+    assert!(created.with_code(0).stderr.contains(words));
     assert!(!create("bob", bare).with_code(0).stderr.contains(words));
     assert_eq!(login("alice", blank).with_code(0).stderr, "");
     assert!(!login("alice", bare).with_code(1).stderr.contains(words));

@@ -123,7 +123,8 @@ impl Password {
                 (secret, PasswordOrigin::of_prompt(session.console))
             }
             Self::Typed(secret) => (secret, PasswordOrigin::Command),
-            other => (other.read(session)?, PasswordOrigin::Elsewhere),
+            source @ (Self::File(_) | Self::Fd(_)) => (source.read(session)?, PasswordOrigin::Line),
+            source @ Self::Env(_) => (source.read(session)?, PasswordOrigin::Elsewhere),
         };
         check_new_password(secret.expose(), origin, SOURCES).map_err(Stop::failed)?;
         files::warn_of_line_break(secret.expose());
@@ -149,7 +150,7 @@ impl Password {
                 (Some(secret), Some(repeated)) if secret.expose() != repeated.expose() => {
                     Err(Stop::unequal_passwords())
                 }
-                (Some(secret), _) => check_written_password(check, &secret, PasswordOrigin::ScriptLine),
+                (Some(secret), _) => check_written_password(check, &secret, PasswordOrigin::Line),
                 (None, _) => Ok(()),
             },
             Self::Env(name) if check.reads_variables => {
