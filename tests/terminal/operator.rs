@@ -75,9 +75,13 @@ pub(crate) fn has_failed(text: &str) -> bool {
         .any(|word| text.contains(word))
 }
 
-/// Returns the command lines in the last hint, with their placeholders unchanged.
+/// Returns the command lines in the last hint, with their placeholders unchanged. A hint that offers `hsmd unlock`
+/// is skipped, because that command is an alternative for a shell.
 pub(crate) fn suggested_commands(text: &str) -> Vec<String> {
-    let hint = text.lines().filter_map(|line| line.strip_prefix("hint: ")).next_back();
+    let hint = text
+        .lines()
+        .filter_map(|line| line.strip_prefix("hint: "))
+        .rfind(|hint| !hint.contains(": hsmd unlock "));
     let steps = hint.and_then(|hint| hint.rsplit_once(": ")).map(|(_, steps)| steps);
     steps.into_iter().flat_map(|steps| steps.split(", then ")).map(str::to_owned).collect()
 }

@@ -219,7 +219,9 @@ fn explain(refusal: Refusal) -> ((CK_RV, &'static str), &'static str) {
         LoginFailure | NoSuchUser => {
             (code!(CKR_PIN_INCORRECT), "pass `user:password` of a crypto user as the PIN")
         }
-        UserLockedOut => (code!(CKR_PIN_LOCKED), "have an admin reset the password"),
+        UserLockedOut => {
+            (code!(CKR_PIN_LOCKED), "have an admin reset the password, or run hsmd unlock to keep it")
+        }
         InvalidInput => (code!(CKR_ARGUMENTS_BAD), "check the lengths of the data, CKA_LABEL and CKA_ID"),
         NotLoggedIn => (code!(CKR_USER_NOT_LOGGED_IN), "call C_Login"),
         InvalidHandle | KeyAccessDenied => {

@@ -59,21 +59,29 @@ pub(crate) fn tries_left(user: &UserRow, who: &str) -> Option<String> {
     }
 }
 
-/// Says how a locked user can be unlocked. A CO does that by changing the password. If no CO can, the owner of each
-/// HSM has to run `hsmd unlock`.
+/// Returns the line that offers `hsmd unlock`, below advice to unlock a user by changing the password.
+pub(crate) fn unlock_keeping_password(user_type: UserType, name: &str, secret_word: &str) -> String {
+    format!("To keep the {secret_word}, the owner of each HSM runs: {}", unlock_command(user_type, name))
+}
+
+fn unlock_command(user_type: UserType, name: &str) -> String {
+    format!("hsmd unlock <cluster's directory> {user_type} {}", shown(name))
+}
+
+/// Says how a locked user can be unlocked. A CO does that by changing the password, and the owner of each HSM with
+/// `hsmd unlock`. If no CO can, only the latter is advised.
 fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, secret_word: &str) -> String {
     let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
     // No CO can change the AU's password.
     if user.user_type != UserType::Au && users.iter().any(|other| is_unlocked_co(&other)) {
-        let advice = format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
+        let mut advice = format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
         if user.user_type == UserType::Co && user.second_factor {
-            return format!("{advice} {SECOND_FACTOR_OPTION}\n{WHO_SIGNS}");
+            advice = format!("{advice} {SECOND_FACTOR_OPTION}\n{WHO_SIGNS}");
         }
-        return advice;
+        return format!("{advice}\n{}", unlock_keeping_password(user.user_type, &user.name, secret_word));
     }
-    format!(
-        "the owner of each HSM unlocks, which resets no {secret_word}: hsmd unlock <cluster's directory> {who}"
-    )
+    let command = unlock_command(user.user_type, &user.name);
+    format!("the owner of each HSM unlocks, which resets no {secret_word}: {command}")
 }
 
 #[cfg(test)]
@@ -96,7 +104,8 @@ mod tests {
         };
         assert_eq!(after(&[1]), "4 tries are left, then CU Alice is locked out");
         assert_eq!(after(&[1, 4, 2]), "1 try is left, then CU Alice is locked out");
-        let locked = "CU Alice is locked out; a CO unlocks: changePswd CU Alice -hpswd";
+        let locked = "CU Alice is locked out; a CO unlocks: changePswd CU Alice -hpswd\n\
+            To keep the password, the owner of each HSM runs: hsmd unlock <cluster's directory> CU Alice";
         assert_eq!(after(&[0, LOCKOUT]), locked);
         assert_eq!(after_login(&[hsm(1)], UserType::Co, "alice", "", "password"), None);
     }
@@ -110,7 +119,7 @@ mod tests {
         let by_owner = "CO x is locked out; the owner of each HSM unlocks, which resets no password: hsmd unlock <cluster's directory> CO x";
         let by_officer = "CO x is locked out; a CO unlocks in cloudhsm_mgmt_util: changePswd CO x -hpswd";
         assert_eq!(locked(UserType::Co, LOCKOUT), by_owner);
-        assert_eq!(locked(UserType::Co, LOCKOUT - 1), by_officer);
+        assert_eq!(locked(UserType::Co, LOCKOUT - 1).lines().next(), Some(by_officer));
         assert!(locked(UserType::Au, 0).ends_with("hsmd unlock <cluster's directory> AU x"));
     }
 }

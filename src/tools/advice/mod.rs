@@ -24,7 +24,9 @@ pub(crate) use key_copy::{
 };
 pub(crate) use key_quorum::format_needing_keys;
 pub(crate) use key_text::length_advice;
-pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
+pub(crate) use lockout::{
+    SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left, unlock_keeping_password,
+};
 pub(crate) use reason::without_kind;
 pub(crate) use rescue::store_failure_hint;
 pub(crate) use similar::{did_you_mean, similar_user};

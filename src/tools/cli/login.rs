@@ -9,7 +9,7 @@ use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::{Command, password, token_file};
 use crate::signing::cli_file::DigestFile;
-use crate::tools::advice::{nearest_to_lockout, tries_left};
+use crate::tools::advice::{nearest_to_lockout, tries_left, unlock_keeping_password};
 use crate::tools::outcome::Effect;
 use crate::ui;
 use crate::ui::sanitize::shown;
@@ -194,21 +194,22 @@ pub(super) fn log_in(
     if let (Err(Error::Refused(_)), Some(variables)) = (&logged_in, variables) {
         ui::report(&format!("The credentials of the refused login come from {variables}"));
     }
-    if let Err(Error::Refused(Refusal::LoginFailure)) = logged_in {
+    if let Err(Error::Refused(Refusal::LoginFailure | Refusal::UserLockedOut)) = logged_in {
         advise_of_lockout(session, user_type, name);
     }
     Ok(logged_in?)
 }
 
-/// Shows a hint with the number of login attempts that the user has left.
+/// Shows a hint with the number of login attempts that the user has left. If none is left, the hint names
+/// `hsmd unlock`, because the error itself names only the remedy of an admin.
 fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str) {
     let replies = session.send_to_all(ListUsers).unwrap_or_default();
     let users_by_hsm: Vec<_> = replies.into_iter().map(|(_, users)| users).collect();
-    let user = nearest_to_lockout(&users_by_hsm, user_type, name).map(|(_, user)| user);
+    let Some((_, user)) = nearest_to_lockout(&users_by_hsm, user_type, name) else { return };
     let who = format!("{} {}", role(user_type), shown(name));
-    if let Some(advice) = user.and_then(|user| tries_left(user, &who)) {
-        session.console.hint(&advice);
-    }
+    let advice =
+        tries_left(user, &who).unwrap_or_else(|| unlock_keeping_password(user_type, name, "password"));
+    session.console.hint(&advice);
 }
 
 pub(super) fn log_out(session: &mut Session<'_>) -> CliResult {

@@ -28,6 +28,26 @@ fn a_listener_at_a_new_address_gets_a_warning_that_names_free_addresses() {
     }
 }
 
+#[test]
+fn the_advised_addresses_are_not_those_of_a_stopped_cluster_beside_the_new_one() {
+    let home = Cluster::new(1);
+    let (net, port) = unused_net();
+    let _listener = listen((format!("{net}.1"), port));
+    let stopped = format!(
+        "hsmd cluster clone cluster dr --port {port}; hsmd cluster init other --net 127.0.3.0 --port {port}
+         hsmd init single --listen {net}.1:2225"
+    );
+    beside(&home, &stopped).with_code(0);
+
+    for (command, advice) in [
+        (format!("cluster init new --net {net}.0 --port {port}"), "--net 127.0.4.0".to_owned()),
+        (format!("init new --listen {net}.1:{port}"), format!("--listen {net}.1:2325")),
+    ] {
+        let log = beside(&home, &format!("rm -rf new; hsmd {command}")).with_code(0).stderr;
+        assert_eq!(between(&log, "`", "`").replace('\'', ""), advice);
+    }
+}
+
 /// Returns the command that creates a cluster, on addresses where nothing listens.
 fn init() -> String {
     format!("hsmd cluster init --nodes 1 --net {}.0", unused_net().0)

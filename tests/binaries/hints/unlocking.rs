@@ -1,6 +1,10 @@
-//! The advice that unlocks a CO keeps the CO's second factor.
+//! The advice that unlocks a user keeps a CO's second factor, and can keep the password.
 
+use testutils::cluster::Cluster;
 use testutils::process::{Exited, console, run};
+
+use super::followed_hints::between;
+use crate::daemon::clone::beside;
 
 const SIGNED: &str = "-2fa auth\n#! sign --officer carol auth\nauth";
 const WHO_SIGNS: &str = "The locked CO signs that file with their present key";
@@ -39,4 +43,21 @@ fn the_advised_command_changes_nothing_but_the_lock() {
 
     let output = play(&[], &format!("{}server 1\n{command}\nexit\ncompareHSM\n", lock_out(SIGNED))).stdout;
     assert!(output.contains("are the same on servers 0,1"), "{output}");
+}
+
+#[test]
+fn each_tool_names_the_command_that_unlocks_and_keeps_the_password() {
+    let cluster = Cluster::populated(2);
+    for login in [
+        "cloudhsm_mgmt_util cluster -c 'loginHSM CU alice password1'",
+        "key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p password1",
+        "CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:password1 cloudhsm-cli --config cluster key list",
+    ] {
+        cluster.play(&"loginHSM CU alice wrong1234\n".repeat(5));
+        let log = beside(&cluster, &format!("! {login}")).with_code(0).stderr;
+
+        let advised =
+            between(&log, "the owner of each HSM runs: ", "\n").replace("<cluster's directory>", "cluster");
+        beside(&cluster, &format!("{advised}; {login}")).with_code(0);
+    }
 }

@@ -11,7 +11,7 @@ use super::backup::Backup;
 use super::clone::next_node_id;
 use super::init::{InitError, Names, NewCluster, Options, members};
 use super::pki::CaChoice;
-use super::relatives::{Relative, describe_taken_nodes, relatives};
+use super::relatives::{Relative, clusters_beside, describe_taken_nodes, relatives};
 use crate::storage::settings::{HashCost, Settings};
 use files::shell_argument;
 use protocol::device::Member;
@@ -107,9 +107,13 @@ pub(super) fn new_clone(nodes: u32, net: Ipv4Addr, port: u16) -> NewCluster {
 #[must_use]
 pub fn address_warning(dir: &Path, new: &NewCluster, options: &Options) -> Option<String> {
     // Without a source and relatives, only a running program can have an address.
-    let neighbours = Neighbours::new(&[], Vec::new(), Vec::new());
-    let taken = neighbours.taken_addresses(new, options).ok().filter(|taken| !taken.is_empty())?;
-    Some(describe_listener(&taken.join("; "), dir, &neighbours.free_address_options(new, options)))
+    let taken = Neighbours::new(&[], Vec::new(), Vec::new()).taken_addresses(new, options);
+    let taken = taken.ok().filter(|taken| !taken.is_empty())?;
+    Some(describe_listener(
+        &taken.join("; "),
+        dir,
+        &Neighbours::beside(dir).free_address_options(new, options),
+    ))
 }
 
 /// Like [`address_warning`], for the single HSM that [`hsm`](super::init::hsm) has created.
@@ -120,7 +124,10 @@ pub fn listen_warning(dir: &Path, listen: SocketAddr) -> Option<String> {
     }
 
     let mut sockets = (PORT..=LAST_PORT).step_by(PORT_STEP).map(|port| SocketAddr::new(listen.ip(), port));
-    let free = sockets.find(|socket| !is_in_use(*socket)).map_or("ADDRESS".to_owned(), |it| it.to_string());
+    let neighbours = Neighbours::beside(dir);
+    let free = sockets
+        .find(|socket| !neighbours.is_taken(*socket))
+        .map_or("ADDRESS".to_owned(), |it| it.to_string());
     let taken = format!("{LISTENER} also has {listen}");
     Some(describe_listener(&taken, dir, &format!("--listen {}", shell_argument(free))))
 }
@@ -154,6 +161,11 @@ impl Neighbours {
         }
     }
 
+    /// Returns the neighbours of a new cluster that is no clone: all clusters beside its directory.
+    fn beside(dir: &Path) -> Self {
+        Self::new(&[], Vec::new(), clusters_beside(dir))
+    }
+
     /// Returns the first of `nodes` consecutive node IDs after the source's that no relative has.
     pub(super) fn first_free_node(&self, nodes: u32) -> u32 {
         let is_free = |first: &u32| self.relatives.iter().all(|it| it.shared_nodes(*first, nodes).is_empty());
@@ -170,7 +182,7 @@ impl Neighbours {
     ) -> Option<NewCluster> {
         let ports = iter::once(cluster.port).chain((PORT..=LAST_PORT).step_by(PORT_STEP));
         let on_port = |port| NewCluster { port, net: net.unwrap_or_else(|| self.free_net(port)), ..*cluster };
-        let is_taken = |socket| self.addresses().any(|it| it.overlaps(socket)) || is_in_use(socket);
+        let is_taken = |socket| self.is_taken(socket);
         ports.map(on_port).find(|it| sockets(it, options).is_ok_and(|all| !all.into_iter().any(is_taken)))
     }
 
@@ -222,6 +234,10 @@ impl Neighbours {
             shell_argument(dir),
             free_values.join(" ")
         ))
+    }
+
+    fn is_taken(&self, socket: SocketAddr) -> bool {
+        self.addresses().any(|it| it.overlaps(socket)) || is_in_use(socket)
     }
 
     fn addresses(&self) -> impl Iterator<Item = &Addresses> {

@@ -16,7 +16,7 @@ use crate::storage::directory::{FAMILY, present_hsm_directories, read_removed, r
 use crate::storage::private_files::parent;
 use crate::storage::removed::MemberEntry;
 
-/// A cluster of the same clone family, which may be running or stopped.
+/// A cluster nearby, which may be running or stopped. Only [`clusters_beside`] returns clusters of other clone families.
 pub(super) struct Relative {
     pub(super) directory: PathBuf,
     pub(super) addresses: Addresses,
@@ -25,9 +25,22 @@ pub(super) struct Relative {
 }
 
 /// Returns the clusters of a backup's family that lie beside any of `clusters`, except for those clusters themselves.
-/// Whatever cannot be read is skipped, because most directories there have nothing to do with HSMs.
 pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
     let Some(family_key) = backup.files.get(FAMILY) else { return Vec::new() };
+    find(clusters, |hsm| {
+        let key = files::read_regular(hsm.join(FAMILY), files::limit::CONFIG).map(Zeroizing::new);
+        key.is_ok_and(|key| key.as_slice() == family_key.as_slice())
+    })
+}
+
+/// Returns the other clusters that lie beside a cluster, whatever their families.
+pub(super) fn clusters_beside(cluster: &Path) -> Vec<Relative> {
+    find(&[cluster], |_| true)
+}
+
+/// Returns the clusters beside any of `clusters` that have an HSM whose directory `is_wanted`. Whatever cannot be read
+/// is skipped, because most directories there have nothing to do with HSMs.
+fn find(clusters: &[&Path], is_wanted: impl Fn(&Path) -> bool) -> Vec<Relative> {
     let resolved: Vec<_> = clusters.iter().filter_map(|cluster| cluster.canonicalize().ok()).collect();
     let mut seen: BTreeSet<_> = resolved.iter().cloned().collect();
     // If a path is a symbolic link, relatives may lie beside the link or beside its target.
@@ -36,7 +49,7 @@ pub(super) fn relatives(backup: &Backup, clusters: &[&Path]) -> Vec<Relative> {
     let mut relatives = Vec::new();
     for cluster in places.filter(|place| place.file_name().is_some()) {
         for entry in fs::read_dir(parent(cluster)).into_iter().flatten().flatten() {
-            if let Some(relative) = Relative::read(cluster.with_file_name(entry.file_name()), family_key)
+            if let Some(relative) = Relative::read(cluster.with_file_name(entry.file_name()), &is_wanted)
                 && let Ok(resolved) = relative.directory.canonicalize()
                 && seen.insert(resolved)
             {
@@ -97,12 +110,11 @@ impl Relative {
         self.node_ids.range(first..first.saturating_add(count)).map(u32::to_string).collect()
     }
 
-    fn read(directory: PathBuf, family_key: &[u8]) -> Option<Self> {
+    fn read(directory: PathBuf, is_wanted: impl Fn(&Path) -> bool) -> Option<Self> {
         let mut members = Vec::new();
         let mut listeners = Vec::new();
         for hsm in present_hsm_directories(&directory) {
-            let key = files::read_regular(hsm.join(FAMILY), files::limit::CONFIG).map(Zeroizing::new);
-            if key.is_ok_and(|key| key.as_slice() == family_key)
+            if is_wanted(&hsm)
                 && let Ok(settings) = read_settings(&hsm)
             {
                 members.extend(settings.members);

@@ -21,8 +21,8 @@ pub(super) static COMMAND: Command = Command {
     summary: "Change a user's password",
     description: "\
 Changes a user's password on every server, or in server mode on the selected one. This also resets the count of
-failed logins, which unlocks the user. Users can change their own password, and a CO can change anyone's. The user
-must not be logged in anywhere else.
+failed logins, which unlocks the user; hsmd unlock does that and keeps the password. Users can change their own
+password, and a CO can change anyone's. The user must not be logged in anywhere else.
 
 A key that the user has registered for approvals still works afterwards. To take over the account of someone who has
 left, also log in as that user, and replace the key with registerQuorumPubKey.

@@ -33,7 +33,7 @@ chosen another.
 
 -hpswd prompts for the password without showing it. -env reads it from an environment variable, -file from the first
 line of a file, and -fd from the next line of an open file descriptor. Five wrong passwords lock the user on the HSM
-that received them, until a CO runs changePswd.
+that received them, until a CO runs changePswd, or the owner of the HSM runs hsmd unlock, which keeps the password.
 
 With -2fa, the command writes digests to the file, for you to sign with your second-factor key (cloudhsm_mgmt_util
 sign). It then prompts for the signed file; an empty line means the same file.",

@@ -21,8 +21,10 @@ pub(super) static COMMAND: Command = Command {
     intent: Intent::LogIn,
     arguments: &[USER_TYPE, PASSWORD, USER_NAME],
     summary: "Login to the HSM",
-    description: "\
-Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that received them.",
+    description:
+        "\
+Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that received them, until a
+CO runs changePswd in cloudhsm_mgmt_util, or the owner of the HSM runs hsmd unlock, which keeps the password.",
     example: "loginHSM -u CU -s example_user -hpswd",
     permission: Some(Permission::of::<Login>()),
     build: |args| Ok(Box::new(LoginHsm::parse(args)?)),
