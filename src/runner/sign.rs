@@ -12,7 +12,7 @@ use super::{Runner, RunnerError};
 use crate::signing::private_key::{PrivateKey, PrivateKeyError, PrivateKeyPem};
 use crate::signing::request::{NAMED, RequestError, SignOptions};
 use crate::signing::throwaway::{self, ThrowawayError};
-use files::{AccessError, Readers};
+use files::{AccessError, Content};
 use protocol::user::is_name;
 
 #[derive(Parser)]
@@ -68,7 +68,7 @@ impl Runner {
         if let Some(name) = officer.as_ref().filter(|_| options.public_key.is_some())
             && !files::exists(&options.file)
         {
-            files::write(&options.file, format!("registration of {name}\n").as_bytes(), Readers::Everybody)
+            files::write(&options.file, format!("registration of {name}\n").as_bytes(), Content::Public)
                 .map_err(|reason| SignDirectiveError::Token(options.file.clone(), reason))?;
         }
         options.key_owner = officer;

@@ -9,7 +9,7 @@ use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 
 use super::public_key::{self, PublicKeyError};
-use files::{self, AccessError, OverwriteError, Readers, read_text};
+use files::{self, AccessError, Content, OverwriteError, read_text};
 use protocol::quorum::SIGNATURE;
 use protocol::second_factor::{Digest, NewSecondFactor, SignedDigests};
 
@@ -119,7 +119,7 @@ impl AuthData {
         let mut serializer = serde_json::Serializer::with_formatter(&mut text, indent);
         self.serialize(&mut serializer).map_err(|error| AccessError::from(io::Error::from(error)))?;
         text.push(b'\n');
-        Ok(files::write(path, &text, Readers::Everybody)?)
+        Ok(files::write(path, &text, Content::Public)?)
     }
 
     /// Returns all digests with their signatures, and fails if a signature is missing.

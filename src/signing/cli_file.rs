@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::token_file;
-use files::{AccessError, OverwriteError, Readers, read_regular_text, read_text};
+use files::{AccessError, Content, OverwriteError, read_regular_text, read_text};
 use protocol::quorum::Token;
 use protocol::second_factor::{Digest, SignedDigests};
 
@@ -249,5 +249,5 @@ pub(super) fn save(path: &str, file: &impl Serialize) -> Result<(), CliFileError
     let failed = |error: AccessError| CliFileError::Unwritable(path.to_owned(), error.into());
     let mut text = serde_json::to_vec_pretty(file).map_err(|error| failed(io::Error::from(error).into()))?;
     text.push(b'\n');
-    files::write(path, &text, Readers::Everybody).map_err(failed)
+    files::write(path, &text, Content::Public).map_err(failed)
 }

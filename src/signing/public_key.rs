@@ -4,7 +4,7 @@
 //! different, so that it is not registered on another cluster by mistake.
 
 use super::throwaway;
-use files::{self, AccessError, OverwriteError, Readers, first_pem_block, pem_lines, read};
+use files::{self, AccessError, Content, OverwriteError, first_pem_block, pem_lines, read};
 
 /// An error in loading a public key.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +39,7 @@ pub(crate) fn must_be_free(path: &str) -> Result<(), OverwriteError> {
 ///
 /// Fails if the file cannot be written.
 pub(crate) fn write(path: &str, pem: &str) -> Result<(), OverwriteError> {
-    Ok(files::write(path, pem.as_bytes(), Readers::Everybody)?)
+    Ok(files::write(path, pem.as_bytes(), Content::Public)?)
 }
 
 /// Reads a public key file, and returns the DER-encoded SubjectPublicKeyInfo.

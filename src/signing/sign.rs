@@ -12,7 +12,7 @@ use super::approval::{ApprovalError, ApprovalFile, Approver, MAX_APPROVALS, MAX_
 use super::authdata::{AuthData, AuthDataError};
 use super::private_key::{PrivateKey, PrivateKeyError};
 use files::{
-    self, AccessError, OverwriteError, ReadError, Readers, Text, UpdateLock, is_same, metadata_to_replace,
+    self, AccessError, Content, OverwriteError, ReadError, Text, UpdateLock, is_same, metadata_to_replace,
     read, read_regular, read_regular_text, unreadable,
 };
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, SIGNATURE, Token, TokenFileError};
@@ -295,6 +295,6 @@ pub(super) fn describe(token: &Token) -> String {
 }
 
 fn write(path: &str, content: &[u8]) -> Result<(), SignError> {
-    let written = files::write(path, content, Readers::Everybody).map_err(OverwriteError::System);
+    let written = files::write(path, content, Content::Public).map_err(OverwriteError::System);
     written.map_err(|error| SignError::Unwritable(path.to_owned(), error))
 }

@@ -1,7 +1,7 @@
 //! Reads and writes quorum token files. Such a file has one token from each HSM, concatenated, and the approvers sign
 //! it as a whole.
 
-use files::{self, AccessError, OverwriteError, Readers, pem_lines, read, shell_argument};
+use files::{self, AccessError, Content, OverwriteError, pem_lines, read, shell_argument};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, MAX_TOKENS, Token, TokenFileError};
 
 /// An error in loading a token file.
@@ -65,7 +65,7 @@ pub(crate) fn must_be_free(path: &str, servers: usize) -> Result<(), WriteTokens
 /// Fails if the file cannot be written.
 pub(crate) fn write(path: &str, tokens: &[Token]) -> Result<(), WriteTokensError> {
     let bytes: Vec<u8> = tokens.iter().flat_map(Token::to_bytes).collect();
-    files::write(path, &bytes, Readers::Everybody).map_err(OverwriteError::System)?;
+    files::write(path, &bytes, Content::Public).map_err(OverwriteError::System)?;
     say_where(path);
     Ok(())
 }

@@ -263,6 +263,27 @@ pub enum Readers {
     Owner,
 }
 
+/// What a command [writes](write()). The file that it replaces is assumed to have the same kind of content.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// Data that can be made again, such as a public key or a signature.
+    Public,
+    /// A key in encrypted form, or an IV that is needed to decrypt one. Anyone may read such a file, but it may be the
+    /// key's only copy.
+    WrappedKey,
+    /// A secret in the clear.
+    Secret,
+}
+
+impl Content {
+    const fn readers(self) -> Readers {
+        match self {
+            Self::Public | Self::WrappedKey => Readers::Everybody,
+            Self::Secret => Readers::Owner,
+        }
+    }
+}
+
 /// Returns whether anything exists at a path, including a dangling link.
 #[must_use]
 pub fn exists(path: &str) -> bool {
@@ -349,11 +370,11 @@ fn is_protected(directory: &fs::Metadata) -> bool {
 /// # Errors
 ///
 /// Fails if the file cannot be written, or is a [store](is_store). The file then still has its old content.
-pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result<(), AccessError> {
+pub fn write(path: impl AsRef<Path>, content: &[u8], kind: Content) -> Result<(), AccessError> {
     let named = path.as_ref();
     descriptor::refuse_unless_inherited(named)?;
     access_log::note_write(named);
-    let (path, staged) = stage_write(named, content, readers)?;
+    let (path, staged) = stage_write(named, content, kind.readers())?;
 
     // A stand-in ends with its scratch directory, so a rehearsal has nothing to undo.
     if path != named && !staged.is_stream() {
@@ -361,7 +382,7 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> Result
         return Ok(staged.commit_for_good()?);
     }
 
-    if scratch::must_keep_old_file(&path, &staged, readers) {
+    if scratch::must_keep_old_file(&path, &staged, kind) {
         // The old file may hold a key. If it already has the new content, it needs no copy, but it must not be
         // rewritten either. The policy may keep only files with an old modification time, so a rewrite would let a
         // later write with other content destroy the key.
@@ -464,7 +485,7 @@ mod tests {
     use std::fs::Permissions;
     use std::os::unix::fs::{PermissionsExt, lchown, symlink};
 
-    use super::{Readers, is_same, metadata_to_replace, read, read_text, write};
+    use super::{Content, is_same, metadata_to_replace, read, read_text, write};
 
     #[test]
     fn only_files_of_the_right_size_are_read() {
@@ -486,10 +507,10 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
         let mode = |name: &str| std::fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
-        write(path("shown"), b"1", Readers::Everybody).unwrap();
-        write(path("secret"), b"1", Readers::Owner).unwrap();
+        write(path("shown"), b"1", Content::Public).unwrap();
+        write(path("secret"), b"1", Content::Secret).unwrap();
         assert_eq!((mode("shown") & 0o133, mode("secret")), (0, 0o600));
-        write(path("shown"), b"1", Readers::Owner).unwrap();
+        write(path("shown"), b"1", Content::Secret).unwrap();
         assert_eq!(mode("shown"), 0o600, "it may be a secret now");
         assert!(is_same(&path("shown"), &path("./shown")) && !is_same(&path("shown"), &path("secret")));
         assert!(is_same(&path("none"), &path("none")) && !is_same(&path("none"), &path("shown")));
@@ -503,7 +524,7 @@ mod tests {
         let is_written = |link: &str| {
             std::fs::write(path("file"), b"1").unwrap();
             let checked = metadata_to_replace(&path(link)).map(|metadata| metadata.is_some());
-            let written = write(path(link), b"2", Readers::Owner);
+            let written = write(path(link), b"2", Content::Secret);
             assert_eq!(checked.is_ok(), written.is_ok(), "{link}");
             written.is_ok_and(|()| std::fs::read(path("file")).unwrap() == b"2")
         };

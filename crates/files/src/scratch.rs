@@ -19,7 +19,7 @@ use crate::rehearsal::installed;
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::report_warning;
 use crate::{
-    Readers, StagedFile, is_descriptor_path, is_store, limit, os_error_text, parent_directory, pem_lines,
+    Content, StagedFile, is_descriptor_path, is_store, limit, os_error_text, parent_directory, pem_lines,
     read_regular,
 };
 
@@ -80,7 +80,7 @@ impl Protection {
     }
 
     /// Returns a policy that copies a file to another name before replacing it, if the file is a private key or if its
-    /// new content is a secret.
+    /// new content is a secret or a wrapped key.
     #[must_use]
     pub fn keeping_keys() -> Self {
         Self::of(Rule::KeepKeys(None))
@@ -238,14 +238,14 @@ pub fn content_at_risk(path: &Path) -> Option<Zeroizing<Vec<u8>>> {
 }
 
 /// Returns whether the file at `path` must be copied before `new` replaces it, because it may hold a key. That is
-/// assumed if the file is a private key, or if the new content is a secret.
-pub(crate) fn must_keep_old_file(path: &Path, new: &StagedFile, readers: Readers) -> bool {
+/// assumed if the file is a private key, or if the new content is a secret or a wrapped key.
+pub(crate) fn must_keep_old_file(path: &Path, new: &StagedFile, kind: Content) -> bool {
     let Rule::KeepKeys(start) = Protection::current().rule else { return false };
     // An empty file, such as `mktemp` creates, has nothing to lose.
     let has_old_content =
         |old: fs::Metadata| old.is_file() && old.len() > 0 && !is_written_after(&old, start);
     let is_at_risk = !new.is_stream() && fs::metadata(path).is_ok_and(has_old_content);
-    is_at_risk && (readers == Readers::Owner || is_private_key(path))
+    is_at_risk && (kind != Content::Public || is_private_key(path))
 }
 
 /// Copies the file that is about to be replaced to another name, and warns the user.

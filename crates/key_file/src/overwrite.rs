@@ -13,7 +13,7 @@ use pkcs8::PrivateKeyInfoRef;
 use sec1::EcPrivateKey;
 
 use super::{KeyFileError, PrivateKey, is_private_label, parse_block};
-use files::{AccessError, Readers, content_at_risk, is_private_der, pem_blocks};
+use files::{AccessError, Content, content_at_risk, is_private_der, pem_blocks};
 use protocol::attribute::Attributes;
 use protocol::key::KeyType;
 
@@ -22,9 +22,9 @@ use protocol::key::KeyType;
 /// # Errors
 ///
 /// Also fails if the write would destroy a private key.
-pub fn write(path: &str, content: &[u8], readers: Readers) -> Result<(), AccessError> {
+pub fn write(path: &str, content: &[u8], kind: Content) -> Result<(), AccessError> {
     check_replaceable(path, content)?;
-    files::write(path, content, readers)
+    files::write(path, content, kind)
 }
 
 /// Checks that a file may get a reference to this key. A session key ends with its session, so its reference must not

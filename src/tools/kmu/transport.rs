@@ -22,7 +22,7 @@ use client::transport::{
     ExportError, MECHANISM as TRANSPORT_MECHANISM, PlaintextSide, UnwrapValueError, WrapValueError, Wrapped,
     export_key, unwrap_value, wrap_value,
 };
-use files::{Readers, check_write, is_same, metadata_to_replace, read};
+use files::{Content, check_write, is_same, metadata_to_replace, read};
 use key_file::{check_replaceable_by, write};
 use protocol::attribute::{Attributes, ReadAttributes};
 use protocol::key::{DescribeKey, KeyClass, KeyHandle, KeyType};
@@ -127,14 +127,9 @@ fn unwrap_error(session: &mut Session<'_>, call: &str, reason: &UnwrapValueError
     }
 }
 
-/// Writes a secret to a file. A new file is readable only by its owner.
-pub(super) fn write_secret(path: &str, bytes: &[u8]) -> Result<(), Stop> {
-    write(path, bytes, Readers::Owner).map_err(|reason| write_error(path, &reason))
-}
-
-/// Writes public data to a file.
-pub(super) fn write_public(path: &str, bytes: &[u8]) -> Result<(), Stop> {
-    write(path, bytes, Readers::Everybody).map_err(|reason| write_error(path, &reason))
+/// Writes a command's output file.
+pub(super) fn write_output(path: &str, bytes: &[u8], kind: Content) -> Result<(), Stop> {
+    write(path, bytes, kind).map_err(|reason| write_error(path, &reason))
 }
 
 /// A request to import a key's value.

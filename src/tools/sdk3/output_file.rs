@@ -1,7 +1,7 @@
 //! A file that receives a command's output instead of the console.
 
 use crate::tools::grammar::{Argument, ParsedArgs, UsageError};
-use files::{AccessError, Readers};
+use files::{AccessError, Content};
 use key_file::write;
 
 /// The path of an output file. As in AWS's tools, an existing file is overwritten without a prompt.
@@ -30,7 +30,7 @@ impl OutputFile {
     /// Writes the file and returns the line that reports it.
     pub(crate) fn write(&self, text: &str) -> Result<String, OutputFileError> {
         let path = &self.path;
-        match write(path, text.as_bytes(), Readers::Everybody) {
+        match write(path, text.as_bytes(), Content::Public) {
             Ok(()) => Ok(format!("Written to: {path} file\n")),
             Err(reason) => Err(OutputFileError { path: path.clone(), reason }),
         }

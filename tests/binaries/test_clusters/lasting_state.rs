@@ -200,3 +200,38 @@ fn an_export_under_exec_keeps_an_older_key_file_whichever_configuration_is_read(
         assert_eq!(printed.stdout, "32\nprecious\n", "{export}");
     }
 }
+
+/// Writes a wrapped key, an IV or a masked object with each command that can, and then a file of another
+/// kind. The arguments are the configurations of the two tools. Alice must have the keys 6 and 7.
+const WRAP: &str = r#"
+    kmu() { key_mgmt_util "$1" singlecmd loginHSM -u CU -s alice -p password1 $2; }
+    kmu "$1" 'wrapKey -k 7 -w 6 -out wrapped'
+    kmu "$1" 'wrapKey -k 7 -w 6 -m 10 -tag_size 16 -noheader -out bare -iv_file iv'
+    kmu "$1" 'aesWrapUnwrap -w 6 -m 1 -f plain -out encrypted'
+    kmu "$1" 'extractMaskedObject -o 7 -out masked'
+    CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:password1 cloudhsm-cli --config "$2" key wrap aes-no-pad \
+        --payload-filter attr.label=payload --wrapping-filter attr.label=first --path by-cli
+    kmu "$1" 'getAttribute -o 7 -a 3 -out label'"#;
+
+#[test]
+fn only_a_throw_away_cluster_keeps_an_older_wrapped_key_iv_or_masked_object() {
+    let lasting = Cluster::populated(1);
+    lasting.generate_key("alice", "payload");
+    let script = format!(
+        r#"cat > wrap.sh <<'END'{WRAP}
+END
+        printf '%s\n' 'createUser CU alice password1' 'loginHSM CU alice password1' 'genSymKey -t 31 -s 32 -l first' \
+            'genSymKey -t 31 -s 32 -l payload' > setup.txt
+        printf 0123456789abcdef > plain
+        FILES='wrapped bare iv encrypted masked by-cli'
+        for file in $FILES label; do echo precious > $file; touch -d yesterday $file; done
+
+        hsmd exec --nodes 1 --setup setup.txt -- sh -ec \
+            'for run in 1 2; do sh -e wrap.sh "$CLOUDHSM_CONSOLE_CONFIG" "$CLOUDHSM_CONFIG_FILENAME"; done' >&2
+        for file in $FILES; do grep -q precious $file-old; rm $file-old; done
+
+        for run in 1 2; do sh -e wrap.sh "$LASTING" "$LASTING" >&2; done
+        find . -name '*-old*'"#
+    );
+    assert_eq!(shell(&[&format!("LASTING={}", lasting.path("").display())], &script).stdout, "");
+}

@@ -16,7 +16,7 @@ use super::view::KeyView;
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
-use files::Readers;
+use files::Content;
 use key_file::encoding::public_key_of;
 use key_file::{check_referable, encode, fake_pem, key_reference, public_key, write};
 use protocol::attribute::Attributes;
@@ -75,7 +75,7 @@ impl GenerateFile {
 
         let path = &self.path;
         check_referable(path, &attributes)
-            .and_then(|()| write(path, text.as_bytes(), Readers::Everybody))
+            .and_then(|()| write(path, text.as_bytes(), Content::Public))
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
         success(Message { message: "Successfully generated key file" })
     }

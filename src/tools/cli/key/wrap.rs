@@ -2,7 +2,7 @@
 
 use clap::{Args, ValueEnum, ValueHint};
 use data_encoding::{BASE64, HEXLOWER};
-use files::{Readers, check_write, read};
+use files::{Content, check_write, read};
 use key_file::write;
 use serde::Serialize;
 
@@ -83,7 +83,7 @@ pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> Cli
         session.run(async |cluster| cluster.wrap_key(&wrapper, mechanism, &payload).await)?;
 
     if let Some(path) = &options.path {
-        write(path, &bytes, Readers::Everybody).map_err(|error| cannot_write(path, error))?;
+        write(path, &bytes, Content::WrappedKey).map_err(|error| cannot_write(path, error))?;
     }
 
     let payload_key_reference = reference(payload_handle);

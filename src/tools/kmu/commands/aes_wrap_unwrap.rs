@@ -8,13 +8,13 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
     check_before_approvals, check_distinct, check_no_private_key, check_writable, nodes_with, quiet_step,
-    read_error, unwrap_for_caller, write_public, write_secret,
+    read_error, unwrap_for_caller, write_output,
 };
 use crate::tools::kmu::wrapping::DEFAULT_IV;
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
-use files::{exists, read};
+use files::{Content, exists, read};
 use protocol::SecretBytes;
 use protocol::key::KeyHandle;
 use protocol::wrap::{WrapHost, WrappedBytes};
@@ -150,8 +150,8 @@ impl Action for AesWrapUnwrap {
 impl AesWrapUnwrap {
     fn write(&self, out: &str, content: &[u8]) -> Result<(), Stop> {
         match self.mode {
-            Mode::Wrap => write_public(out, content),
-            Mode::Unwrap => write_secret(out, content),
+            Mode::Wrap => write_output(out, content, Content::WrappedKey),
+            Mode::Unwrap => write_output(out, content, Content::Secret),
         }
     }
 

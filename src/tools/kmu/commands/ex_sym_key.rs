@@ -4,9 +4,10 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
-    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret,
+    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_output,
 };
 use crate::tools::kmu::{Action, Command, Intent, Session};
+use files::Content;
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
 
@@ -51,7 +52,7 @@ impl Action for ExSymKey {
             return Err(Stop::failed(line(&format!("{} is not a symmetric key", export.handle))));
         }
         let value = export.value(session, key_attributes.as_ref())?;
-        write_secret(&export.out, value.expose())?;
+        write_output(&export.out, value.expose(), Content::Secret)?;
         // Without `-wk`, the HSM has decrypted the key, and AWS's KMU prints an extra empty line after that step's
         // result.
         let gap = if export.wrapping_key_file.is_some() { "\n" } else { "\n\n" };

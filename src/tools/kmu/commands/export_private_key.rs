@@ -4,9 +4,10 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
-    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_secret,
+    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_output,
 };
 use crate::tools::kmu::{Action, Command, Intent, Session};
+use files::Content;
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
 
@@ -52,7 +53,11 @@ impl Action for ExportPrivateKey {
             return Err(Stop::failed(line(&format!("{} is not a private key", export.handle))));
         }
         let value = export.value(session, key_attributes.as_ref())?;
-        write_secret(&export.out, key_file::encode("PRIVATE KEY", value.expose()).as_bytes())?;
+        write_output(
+            &export.out,
+            key_file::encode("PRIVATE KEY", value.expose()).as_bytes(),
+            Content::Secret,
+        )?;
         Ok(format!("\nPEM formatted private key is written to {}\n", export.out))
     }
 }

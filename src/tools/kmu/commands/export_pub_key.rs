@@ -2,9 +2,10 @@
 
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::transport::{check_writable, write_public};
+use crate::tools::kmu::transport::{check_writable, write_output};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
 use crate::tools::outcome::Origin;
+use files::Content;
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
 
 pub(super) static COMMAND: Command = Command {
@@ -40,7 +41,7 @@ impl Action for ExportPubKey {
         let reply = session.first_reply(ReadPublicKey { handle: self.handle });
         let PublicKeyInfo(der) =
             reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
-        write_public(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes())?;
+        write_output(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes(), Content::Public)?;
         let message = format!("\nPEM formatted public key is written to {}\n", self.out);
         Ok(message + &session.build.returned(CALL, Code::SUCCESS))
     }

@@ -7,7 +7,7 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
-use files::Readers;
+use files::Content;
 use key_file::write;
 use protocol::key::KeyHandle;
 use protocol::masked::{ExtractKey, MaskedObject};
@@ -43,7 +43,7 @@ impl Action for ExtractMaskedObject {
         let reply = session.first_reply(ExtractKey { handle: self.handle });
         let MaskedObject(object) =
             reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
-        write(&self.file, &object, Readers::Everybody).map_err(|reason| {
+        write(&self.file, &object, Content::WrappedKey).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))
         })?;

@@ -12,7 +12,7 @@ use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{printed, random_attributes};
 use crate::ui::hex;
 use crate::ui::sanitize::shown;
-use files::Readers;
+use files::Content;
 use key_file::write;
 use protocol::Refusal;
 use protocol::attribute::{ALL_ATTRIBUTES, Attribute, Attributes, ReadAttributes, Value};
@@ -69,7 +69,7 @@ impl Action for GetAttribute {
             session.result.record_random(name, &format_in_full_dump(build, &value, attribute));
         }
         let Dump { summary, file_text } = dump;
-        write(&self.file, file_text.as_bytes(), Readers::Everybody)
+        write(&self.file, file_text.as_bytes(), Content::Public)
             .map_err(|reason| Stop::Failed(format!("\n\tError: {}: {reason}\n", self.file)))?;
         let text = summary + &build.dump_file_line(&self.file) + &build.returned(CALL, Code::SUCCESS);
         if !self.is_attested {

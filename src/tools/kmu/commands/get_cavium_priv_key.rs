@@ -4,8 +4,9 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::transport::{check_writable, write_error, write_public};
+use crate::tools::kmu::transport::{check_writable, write_error, write_output};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use files::Content;
 use key_file::{check_referable, fake_pem};
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
@@ -46,7 +47,7 @@ impl Action for GetCaviumPrivKey {
             Some(_) | None => return Err(failed(Refusal::KeyUnfit.into())),
         };
         check_referable(&self.out, &attributes).map_err(|reason| write_error(&self.out, &reason))?;
-        write_public(&self.out, text.as_bytes())?;
+        write_output(&self.out, text.as_bytes(), Content::Public)?;
         let message = format!("\nPrivate Key Handle is written to {} in fake PEM format\n", self.out);
         Ok(message + &session.build.returned(COMMAND.name, Code::SUCCESS))
     }

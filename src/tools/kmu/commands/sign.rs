@@ -6,7 +6,7 @@ use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
 use crate::tools::kmu::transport::{check_no_private_key, check_writable, keep_input};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
-use files::Readers;
+use files::Content;
 use key_file::write;
 use protocol::key::{self, KeyHandle, SignMechanism};
 
@@ -83,7 +83,7 @@ impl Action for Sign {
             ));
         };
 
-        let written = write(&self.out, &signature, Readers::Everybody);
+        let written = write(&self.out, &signature, Content::Public);
         let message = match &written {
             Ok(()) => format!("signature is written to file {}", self.out),
             Err(reason) => format!("Failed to write the signature to file {}: {reason}", self.out),

@@ -5,10 +5,11 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
     NULL_DEVICE, attributes, check_distinct, check_no_private_key, check_savable, check_writable, keep_input,
-    nodes_with, quiet_step, write_public,
+    nodes_with, quiet_step, write_output,
 };
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use files::Content;
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyHandle};
@@ -115,7 +116,7 @@ impl Action for WrapKey {
             }
         };
 
-        write_public(&self.out, &content)?;
+        write_output(&self.out, &content, Content::WrappedKey)?;
         let written = format!("Wrapped Key written to file \"{}\" length {}", self.out, content.len());
         Ok(line("Key Wrapped.") + &line(&written) + &session.build.returned(CALL, Code::SUCCESS))
     }
@@ -160,7 +161,7 @@ fn save_iv_separately(
     iv_file: Option<&str>,
 ) -> Result<Vec<u8>, Stop> {
     if let Some(path) = iv_file {
-        write_public(path, &iv)?;
+        write_output(path, &iv, Content::WrappedKey)?;
     }
     Ok(bytes)
 }
