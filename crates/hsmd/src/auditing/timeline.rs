@@ -120,14 +120,12 @@ impl<'a> Timeline<'a> {
     fn take_copies(&mut self, creation: &Entry) -> Vec<Entry> {
         let mut insertions = Vec::new();
         for key in creation.created_keys() {
-            let take = |log: &mut HsmLog<'_>| log.take_copy(creation, InsertKey::OPCODE, key);
-            let of_key: Vec<_> = self.logs.iter_mut().filter_map(take).collect();
-            if let Some(creator) = self.logs.get_mut(creation.hsm)
-                && !of_key.is_empty()
-            {
+            if let Some(creator) = self.logs.get_mut(creation.hsm) {
                 creator.take_copy(creation, ExtractKey::OPCODE, key);
             }
-            insertions.extend(of_key);
+            insertions.extend(
+                self.logs.iter_mut().filter_map(|log| log.take_copy(creation, InsertKey::OPCODE, key)),
+            );
         }
 
         insertions.retain(|insertion| insertion.hsm != creation.hsm);
