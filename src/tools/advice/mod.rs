@@ -23,7 +23,9 @@ pub(crate) use key_copy::{
     remaining_differences,
 };
 pub(crate) use key_text::length_advice;
-pub(crate) use lockout::{SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left};
+pub(crate) use lockout::{
+    SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left, unlock_keeping_password,
+};
 pub(crate) use obstacles::{KeyQuorums, ObstacleWording, may_hide_obstacles};
 pub(crate) use reason::without_kind;
 pub(crate) use rescue::store_failure_hint;
