@@ -69,7 +69,7 @@ pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output, exit_
     match output {
         // If the write fails, `ui::exit` reports that when the program ends.
         Output::Json => {
-            drop(ui::write_stdout(format!("{}\n", report.record(exit_code == 0, outcome)).as_bytes()))
+            drop(ui::write_stdout(format!("{}\n", report.record(exit_code == 0, outcome)).as_bytes()));
         }
         Output::Text => ui::report(&report.text()),
     }

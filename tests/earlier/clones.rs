@@ -37,7 +37,6 @@ fn a_mirror_gives_back_nothing_that_an_earlier_release_has_ended_on_the_clone() 
         let pair = Pair::of(release);
         for _ in 0..2 {
             let output = pair.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
-            println!("{release}: {output}");
             assert_eq!(pair.has(1, ["drilled bob", "rescued", "deleted"]), [false; 3], "{release}: {output}");
             assert!(output.contains("not copied: Key 7") && output.contains("not copied: Key 9"), "{output}");
         }
@@ -51,7 +50,6 @@ fn a_copy_from_the_clone_gives_back_no_key_that_an_earlier_release_has_deleted()
     for release in RELEASES {
         let pair = Pair::of(release);
         let output = pair.play("server 1\nsyncHSM all").with_code(4).stdout;
-        println!("{release}: {output}");
         assert_eq!(pair.has(0, ["deleted", "rescued", "dave"]), [false, true, true], "{release}: {output}");
     }
 }

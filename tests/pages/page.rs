@@ -96,7 +96,15 @@ impl Page {
         let headings = self.text.lines().filter(|line| line.starts_with('#'));
         let names = headings.map(|line| line.trim_start_matches(['#', ' ']).to_lowercase());
         let is_kept = |letter: &char| letter.is_alphanumeric() || "_-".contains(*letter);
-        names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect()).collect()
+        let mut anchors = BTreeSet::new();
+        for name in names.map(|name| name.replace(' ', "-").chars().filter(is_kept).collect::<String>()) {
+            // As on GitHub, the repetitions of a heading are numbered.
+            let mut candidates =
+                [name.clone()].into_iter().chain((1..).map(|number| format!("{name}-{number}")));
+            let free = candidates.find(|anchor| !anchors.contains(anchor));
+            anchors.extend(free);
+        }
+        anchors
     }
 
     /// Returns the code spans outside fenced blocks.

@@ -1,6 +1,8 @@
 //! No repair goes backwards: chosen and seeded histories of a cluster and its clone. The oracle sees no dots and no
 //! stamps. It knows only the commands, in the order in which they really ran.
 
+use std::collections::BTreeSet;
+
 use protocol::Refusal;
 use protocol::direction::{Account, Restoring, Route};
 use protocol::mirror::{ProveDeletions, RepeatKeyDeletions};
@@ -124,6 +126,17 @@ fn user_of(item: &str) -> Option<&'static str> {
     USERS.into_iter().find(|name| item.ends_with(name))
 }
 
+/// A member's items, and the password of each user.
+type Shown = (BTreeSet<String>, [Option<String>; 2]);
+
+fn shown(family: &Family, member: usize) -> Shown {
+    (family.items(member), USERS.map(|name| family.password(member, name)))
+}
+
+fn person_in((_, passwords): &Shown, item: &str) -> Option<String> {
+    passwords[USERS.iter().position(|name| Some(*name) == user_of(item))?].clone()
+}
+
 impl Oracle {
     /// Returns the changes of an item. Those of a user's namesakes are not about that `person`.
     fn of<'a>(
@@ -173,21 +186,19 @@ impl Oracle {
         if words[1] == "lose" && self.changes.iter().any(|change| change.item.starts_with(words[2])) {
             return Ok(0);
         }
-        let before = [0, 1, 2, 3]
-            .map(|member| (family.items(member), USERS.map(|name| family.password(member, name))));
+        let before = [0, 1, 2, 3].map(|member| shown(family, member));
         if family.run(step).is_err() {
             return Ok(0);
         }
 
         let mut judged = 0;
         for member in on {
-            let (had, passwords) = &before[member];
+            let (had, _) = &before[member];
             let has = family.items(member);
-            let earlier =
-                |item: &str| passwords[USERS.iter().position(|name| Some(*name) == user_of(item))?].clone();
+            let earlier = |item: &str| person_in(&before[member], item);
             let source = words.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
             let mut note = |item: &str, takes, person| {
-                self.changes.push(Change { item: item.to_owned(), takes, member, person })
+                self.changes.push(Change { item: item.to_owned(), takes, member, person });
             };
             // The deletion of a user who is back has ended no share of a key that her cluster does not have.
             for name in USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name)) {
@@ -204,7 +215,7 @@ impl Oracle {
                     KEYS.iter().for_each(|key| note(&format!("{key}/{name}"), true, earlier(name)));
                 }
                 [verb @ ("share" | "unshare"), key, right] => {
-                    note(&format!("{key}/{right}"), verb == "unshare", earlier(right))
+                    note(&format!("{key}/{right}"), verb == "unshare", earlier(right));
                 }
                 ["syncUser" | "syncKey" | "restore", ..] => {
                     let is_named = |item: &&String| words[1] == "restore" || item.starts_with(words[2]);
@@ -213,32 +224,42 @@ impl Oracle {
                     }
                 }
                 [mode @ ("sync" | "mirror"), _] => {
-                    let gained = has.difference(had);
-                    let successors = USERS.iter().filter(|name| {
-                        has.contains(**name) && family.password(member, name) != earlier(name)
-                    });
-                    for item in gained.map(String::as_str).chain(successors.copied()) {
-                        let person = user_of(item).and_then(|name| family.password(source, name));
-                        judged += 1;
-                        if !self.may_give(item, person.as_ref(), [source, member]) {
-                            return Err(format!("{item} is back on member {member}"));
-                        }
-                    }
-                    for item in had.difference(&has).filter(|item| !item.contains('/')) {
-                        judged += 1;
-                        if mode == "sync" || !self.may_delete(item, earlier(item).as_ref(), source) {
-                            return Err(format!("{item} is lost on member {member}"));
-                        }
-                        self.changes.push(Change {
-                            item: item.clone(),
-                            takes: true,
-                            member,
-                            person: earlier(item),
-                        });
-                    }
+                    judged += self.judge(family, mode, [source, member], &before[member])?
                 }
                 _ => {}
             }
+        }
+        Ok(judged)
+    }
+
+    /// Judges what a repair has given to a member, and taken from it. Returns the number of those items.
+    fn judge(
+        &mut self,
+        family: &Family,
+        mode: &str,
+        [source, member]: [usize; 2],
+        before: &Shown,
+    ) -> Result<usize, String> {
+        let (had, _) = before;
+        let has = family.items(member);
+        let successors = USERS
+            .into_iter()
+            .filter(|name| has.contains(*name) && family.password(member, name) != person_in(before, name));
+        let mut judged = 0;
+        for item in has.difference(had).map(String::as_str).chain(successors) {
+            let person = user_of(item).and_then(|name| family.password(source, name));
+            judged += 1;
+            if !self.may_give(item, person.as_ref(), [source, member]) {
+                return Err(format!("{item} is back on member {member}"));
+            }
+        }
+        for item in had.difference(&has).filter(|item| !item.contains('/')) {
+            let person = person_in(before, item);
+            judged += 1;
+            if mode == "sync" || !self.may_delete(item, person.as_ref(), source) {
+                return Err(format!("{item} is lost on member {member}"));
+            }
+            self.changes.push(Change { item: item.clone(), takes: true, member, person });
         }
         Ok(judged)
     }
@@ -335,8 +356,6 @@ fn in_one_direction_the_mirror_needs_no_other_option_and_then_has_nothing_to_do(
         }
 
         let history = steps.join("; ");
-        let shown =
-            |family: &Family, member| (family.items(member), USERS.map(|name| family.password(member, name)));
         family.then("01 pull; 23 mirror 0; 23 pull");
         for member in [2, 3] {
             assert_eq!(shown(&family, member), shown(&family, 0), "seed {seed}, member {member}: {history}");

@@ -222,6 +222,16 @@ impl Random {
     }
 }
 
+/// Sends a member its late commits.
+fn retry(replay: &mut Replay, oracle: &mut Oracle, member: usize) {
+    for (step, _) in replay.retry(member).into_iter().filter(|(_, result)| result.is_ok()) {
+        oracle.hear(member, step);
+        if let Some(user) = oracle.late_deletions.get(&step).copied() {
+            oracle.add(replay.steps(), (user, Effect::MayTake), &[member], &[member]);
+        }
+    }
+}
+
 /// Runs a step, and tells the oracle what an observer of the commands would know.
 fn run_step(replay: &mut Replay, oracle: &mut Oracle, step: &str) {
     let words: Vec<&str> = step.split(' ').collect();
@@ -232,13 +242,7 @@ fn run_step(replay: &mut Replay, oracle: &mut Oracle, step: &str) {
     }
     let on = numbers(words[0]);
     if words[1] == "retry" {
-        for (step, _) in replay.retry(on[0]).into_iter().filter(|(_, result)| result.is_ok()) {
-            oracle.hear(on[0], step);
-            if let Some(user) = oracle.late_deletions.get(&step).copied() {
-                oracle.add(replay.steps(), (user, Effect::MayTake), &on, &on);
-            }
-        }
-        return;
+        return retry(replay, oracle, on[0]);
     }
     let before = [0, 1, 2].map(|member| replay.key(member));
     if replay.run(step).is_err() {

@@ -209,7 +209,7 @@ fn row(change @ Change { action, subject, detail }: &Change, servers: &[usize]) 
         Subject::Setting(name) => vec![("setting", json!(name))],
     });
     fields.extend((!detail.is_empty()).then(|| (field, json!(detail))));
-    fields.extend(is_permanent(change).then(|| ("permanent", json!(true))));
+    fields.extend(is_permanent(change).then_some(("permanent", json!(true))));
     Value::from_iter(fields)
 }
 

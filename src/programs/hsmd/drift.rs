@@ -72,25 +72,10 @@ pub(super) fn compare(cluster: &Path, members: &[Compared<'_>]) -> Drift {
         }
         explained.extend(missed.keys().copied());
         for source in missed.values().map(|(source, _)| *source).collect::<BTreeSet<_>>() {
-            let from_source = || missed.iter().filter(|(_, (ahead, _))| *ahead == source);
-            let has_deletion = from_source().any(|(_, (_, standing))| *standing == Standing::MissedDeletion);
-            // No CO is replaced while logged in, and the new password would not get that CO in anyway.
-            let own_password = match from_source().any(|(account, _)| account.user_type == UserType::Co) {
-                true => format!(
-                    "\nFor your own password, enter instead: server {}, then loginHSM with the earlier password, then changePswd",
-                    member.server
-                ),
-                false => String::new(),
-            };
+            let from_source = missed.iter().filter(|(_, (ahead, _))| *ahead == source);
+            let users = Vec::from_iter(from_source.map(|(account, (_, standing))| (*account, *standing)));
             drift.behind.insert(member.server);
-            drift.warnings.push(format!(
-                "{} has missed a change of {}, and users do not replicate\n\
-                 To repair it, log in as a CO in {console}, and enter: server {source}, then syncHSM {} users{}{own_password}",
-                member.directory.display(),
-                format_users(from_source().map(|(account, _)| *account)),
-                member.server,
-                if has_deletion { " -delete" } else { "" }
-            ));
+            drift.warnings.push(repair_warning(member, source, &users, &console));
         }
     }
     unknown.retain(|account| !explained.contains(account));
@@ -99,6 +84,35 @@ pub(super) fn compare(cluster: &Path, members: &[Compared<'_>]) -> Drift {
         drift.warnings.push(format!("the members differ in {users}; compareHSM in {console} shows how"));
     }
     drift
+}
+
+/// Returns the warning about the changes that a member has missed, and that the server `source` has.
+fn repair_warning(
+    member: &Compared<'_>,
+    source: usize,
+    missed: &[(&Account, Standing)],
+    console: &str,
+) -> String {
+    let server = member.server;
+    let has_deletion = missed.iter().any(|(_, standing)| *standing == Standing::MissedDeletion);
+    let mut warning = format!(
+        "{} has missed a change of {}, and users do not replicate\n\
+         To repair it, log in as a CO in {console}, and enter: server {source}, then syncHSM {server} users{}",
+        member.directory.display(),
+        format_users(missed.iter().map(|(account, _)| *account)),
+        if has_deletion { " -delete" } else { "" }
+    );
+    // No CO is replaced while logged in, and the new password would not get that CO in anyway.
+    if missed
+        .iter()
+        .any(|(account, standing)| account.user_type == UserType::Co && *standing == Standing::MissedChange)
+    {
+        warning += &format!(
+            "\nFor your own password, enter instead: server {server}, then loginHSM with the earlier password, then \
+             changePswd"
+        );
+    }
+    warning
 }
 
 fn format_users<'a>(accounts: impl Iterator<Item = &'a Account>) -> String {

@@ -20,4 +20,4 @@ pub(crate) use hsm_info::hsm_info;
 pub(crate) use names::{NameError, Typed};
 pub(crate) use output_file::{OutputFile, OutputFileError};
 pub(crate) use session_core::{SessionCore, secret_word};
-pub(crate) use user_ids::UserList;
+pub(crate) use user_ids::{UserList, two_users_with_id};

@@ -67,12 +67,8 @@ fn id_of_name(users: &[UserRow], word: &str) -> Result<UserId, String> {
 
 /// Checks that an ID means the same user on all HSMs that have a user with this ID.
 fn check_same_user(users: &[UserRow], id: UserId) -> Result<(), String> {
-    let mut with_id = users.iter().filter(|user| user.id == id);
-    let Some(one) = with_id.next() else { return Ok(()) };
-    match with_id
-        .find(|other| other.user_type != one.user_type || !other.name.eq_ignore_ascii_case(&one.name))
-    {
-        Some(other) => Err(format!(
+    match two_users_with_id(users.iter(), id) {
+        Some([one, other]) => Err(format!(
             "user {id} is {} on one HSM and {} on another; {SHARE_BY_NAME} with the name, or create the key with \
              --share-crypto-users in cloudhsm-cli",
             shown(&one.name),
@@ -80,4 +76,16 @@ fn check_same_user(users: &[UserRow], id: UserId) -> Result<(), String> {
         )),
         None => Ok(()),
     }
+}
+
+/// Returns two different users who have the same ID. `users` are those of several HSMs.
+pub(crate) fn two_users_with_id<'a>(
+    users: impl Iterator<Item = &'a UserRow>,
+    id: UserId,
+) -> Option<[&'a UserRow; 2]> {
+    let mut with_id = users.filter(|user| user.id == id);
+    let one = with_id.next()?;
+    let other = with_id
+        .find(|other| other.user_type != one.user_type || !other.name.eq_ignore_ascii_case(&one.name))?;
+    Some([one, other])
 }

@@ -81,7 +81,7 @@ impl Evidence {
                 }
                 // One member may have undone a withdrawal that is still open on the destination.
                 _ if !withdrawals.is_empty() => {
-                    drop(planned.overridden.insert(right.clone(), withdrawals.closed()))
+                    planned.overridden.insert(right.clone(), withdrawals.closed());
                 }
                 _ => {}
             }

@@ -118,7 +118,7 @@ fn apply_directive(
         }
         // Whether this directive really starts a new session, and so leaves server mode, depends on the cluster.
         _ if directive.impact == Impact::BeginsSession && check.mode == Mode::Server => {
-            check.mode = Mode::Either
+            check.mode = Mode::Either;
         }
         _ => {}
     }

@@ -17,7 +17,7 @@ use crate::ui::sanitize::shown;
 use client::{Coverage, Error};
 use protocol::Refusal;
 use protocol::compare::UserDetails;
-use protocol::direction::{Account, RecallPast, Restoring, Route};
+use protocol::direction::{Account, Evidence, RecallPast, Restoring, Route};
 use protocol::masked::{ExtractUser, InsertUser};
 use protocol::user::{UserId, UserRow};
 
@@ -111,7 +111,8 @@ impl Replicate {
         // A member that has missed a deletion may have the deleted user, and the other members her successor.
         let account = Account::new(self.user.role.user_type(), &self.user.username);
         let request = RecallPast { users: vec![account.clone()], keys: Vec::new() };
-        let evidence = (!self.is_to_another_cluster()).then(|| recall(session, request)).unwrap_or_default();
+        let evidence =
+            if self.is_to_another_cluster() { Evidence::default() } else { recall(session, request) };
         let is_right = |number: &usize| {
             let route = Route { source: *number, destination: *number };
             let own = details

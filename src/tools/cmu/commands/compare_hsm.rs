@@ -113,7 +113,6 @@ impl Action for CompareHsm {
 
         if let Some(source) = source {
             let plans = plan_copies_from(session, &inventories, source)?;
-            session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
             let newer_copies = newer_credentials(session, &inventories, source, &plans);
             let newer = newer_lines(session, &newer_copies);
             let full_plan = plan_text(source, &plans, &newer, "");
@@ -317,7 +316,7 @@ fn format_count(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
-/// Plans the copies that make the other servers match the source.
+/// Plans the copies that make the other servers match the source, and adds them to the JSON.
 fn plan_copies_from(
     session: &mut Session<'_>,
     inventories: &Inventories,
@@ -331,7 +330,9 @@ fn plan_copies_from(
         restoring: Restoring::Nothing,
         deleting: Deleting::Nothing,
     };
-    Ok(plan_all(session, inventories, from, &wanted))
+    let plans = plan_all(session, inventories, from, &wanted);
+    session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
+    Ok(plans)
 }
 
 /// Returns the copies of the credentials that the source has missed.

@@ -56,7 +56,7 @@ pub(super) fn fetch_evidence(
 fn requests(all: &[&Inventory]) -> Vec<RecallPast> {
     let mut keys = BTreeSet::new();
     visit_differing_keys(all, |_, versions| {
-        keys.extend(versions.iter().flatten().map(|key| key.reference()))
+        keys.extend(versions.iter().flatten().map(|key| key.reference()));
     });
     let has_same_users = |[one, next]: &[&Inventory; 2]| {
         let details = |inventory: &'_ Inventory| {

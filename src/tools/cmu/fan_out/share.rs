@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use crate::tools::cmu::advice::sharing::shares_on;
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::{Session, Stop};
+use crate::tools::sdk3::two_users_with_id;
 use crate::ui::sanitize::shown;
 use client::cluster::{ChangeOutcome, ServerError};
 use protocol::Refusal;
@@ -209,15 +210,13 @@ impl CheckedShare {
 
 /// Checks that an ID refers to the same user on all servers that have a user with this ID.
 fn check_same_user(session: &mut Session<'_>, lists: &UserLists, id: UserId) -> Result<(), Stop> {
-    let found = lists.0.iter().filter_map(|(_, users)| UserRef::Id(id).find(users));
-    let mut found: Vec<_> = found.map(|user| (user.user_type, user.name.to_ascii_lowercase())).collect();
-    found.dedup();
-    let [(_, one), (_, other), ..] = found.as_slice() else { return Ok(()) };
+    let users = lists.0.iter().flat_map(|(_, users)| users);
+    let Some([one, other]) = two_users_with_id(users, id) else { return Ok(()) };
     session.remark = Some("A name in place of the ID is resolved on each server".to_owned());
     Err(Stop::failed(format!(
         "user {id} is {} on one server and {} on another; share the key in server mode, or share it on one server \
          and copy it with syncKey",
-        shown(one),
-        shown(other)
+        shown(&one.name),
+        shown(&other.name)
     )))
 }
