@@ -38,7 +38,10 @@ fn a_mirror_gives_back_nothing_that_an_earlier_release_has_ended_on_the_clone() 
         for _ in 0..2 {
             let output = pair.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
             assert_eq!(pair.has(1, ["drilled bob", "rescued", "deleted"]), [false; 3], "{release}: {output}");
-            assert!(output.contains("not copied: Key 7") && output.contains("not copied: Key 9"), "{output}");
+            assert!(
+                output.contains("7: the share of bob was") && output.contains("not copied: Key 9"),
+                "{output}"
+            );
         }
         pair.play("server 0\nsyncHSM all -restore").with_code(0);
         assert_eq!(pair.has(1, ["drilled bob", "rescued", "regranted bob", "dave"]), [true; 4], "{release}");

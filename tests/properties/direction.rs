@@ -165,8 +165,9 @@ impl Oracle {
     }
 
     /// Returns whether a mirror may delete an item: the source's cluster has deleted it, and nobody has restored it.
-    fn may_delete(&self, item: &str, person: Option<&String>, source: usize) -> bool {
-        let changes = self.of(item, person);
+    fn may_delete(&self, item: &str, person: Option<&String>, members @ [source, _]: [usize; 2]) -> bool {
+        let changes =
+            self.of(item, person).filter(|(_, it)| members.map(cluster_of).contains(&cluster_of(it.member)));
         let deletions =
             changes.clone().filter(|(_, it)| it.takes && cluster_of(it.member) == cluster_of(source));
         let Some((deleted, _)) = deletions.last() else { return false };
@@ -256,7 +257,7 @@ impl Oracle {
         for item in had.difference(&has).filter(|item| !item.contains('/')) {
             let person = person_in(before, item);
             judged += 1;
-            if mode == "sync" || !self.may_delete(item, person.as_ref(), source) {
+            if mode == "sync" || !self.may_delete(item, person.as_ref(), [source, member]) {
                 return Err(format!("{item} is lost on member {member}"));
             }
             self.changes.push(Change { item: item.clone(), takes: true, member, person });

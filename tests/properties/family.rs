@@ -4,6 +4,7 @@
 //! A step begins with the members that take it, as in `01 unshare 6 bob`. In `2 mirror 0`, member 2 is the destination,
 //! and member 0 the source. `sync`, `mirror` and `restore` send the requests that `syncHSM` sends with each option.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hsm::{CopiedKey, Identity, LostObject, SessionId, Verdict};
@@ -130,6 +131,11 @@ impl Family {
         Some(user.password.0.clone())
     }
 
+    /// Returns the step that has set a user's password.
+    fn password_step(&self, member: usize, name: &str) -> Option<u64> {
+        Some(self.password(member, name)?.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0))
+    }
+
     pub(crate) fn evidence(&mut self) -> Evidence {
         let users = USERS.map(|name| Account::new(UserType::Cu, name)).to_vec();
         let keys: Vec<KeyRef> = (0..5).flat_map(|member| self.keys(member).into_values()).collect();
@@ -192,10 +198,21 @@ impl Family {
             }
         }
         for name in USERS {
-            if self.password(source, name).is_some_and(|own| Some(own) != self.password(destination, name))
-                && let Ok(planned) = evidence.plan_user(&Account::new(UserType::Cu, name), route, restoring)
-            {
-                self.copy_user(route, name, Some(planned)).unwrap();
+            let account = Account::new(UserType::Cu, name);
+            let [own, present] = [source, destination].map(|member| self.password_step(member, name));
+            let planned = match own.cmp(&present) {
+                _ if own.is_none() => None,
+                Ordering::Equal => evidence.plan_life(&account, route),
+                Ordering::Greater => evidence.plan_user(&account, route, restoring).ok(),
+                // Only a successor replaces newer credentials, and only in another cluster.
+                Ordering::Less => evidence.plan_user(&account, route, restoring).ok().filter(|planned| {
+                    !planned.restores
+                        && evidence.has_namesakes(&account, route)
+                        && !evidence.are_fellows(source, destination)
+                }),
+            };
+            if planned.is_some() {
+                self.copy_user(route, name, planned).unwrap();
             }
         }
         for (handle, key) in originals {

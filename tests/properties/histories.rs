@@ -43,7 +43,7 @@ struct Oracle {
     /// The steps that have deleted a user, and those that have restored the key.
     user_deletions: BTreeSet<u32>,
     restorations: BTreeSet<u32>,
-    /// Those of these steps that a copy may have carried from its source. Whether it has, depends on the dots.
+    /// The deletions and restorations that a copy may have carried from its source, which depends on the dots.
     maybe_relayed: BTreeSet<u32>,
 }
 

@@ -72,8 +72,9 @@ impl ObstacleWording<'_> {
         }
         if needed_on.is_some() || owner_on.is_some() {
             lines.push(format!(
-                "If {name} has left, take over the account for the steps below, which also ends {name}'s approvals: \
-                 cloudhsm-cli user change-password --username {name} --role crypto-user --deregister-quorum true"
+                "If {name} has left, take over the account on each cluster, which also ends {name}'s approvals: \
+                 cloudhsm-cli --config <cluster> user change-password --username {name} --role crypto-user \
+                 --deregister-quorum true"
             ));
         }
         if let Some(location) = needed_on {

@@ -30,8 +30,9 @@ fn a_second_hsm_turns_the_check_on() {
         (&format!("configure-cli --config {INSTALLED} --log-level debug -a 10.0.2.9"), [false, false]),
         (GROW, [true, false]),
         (INSTALL, [true, true]),
-        (&format!("hsmd cluster remove-member cluster hsm1; {INSTALL}"), [true, false]),
-        (&format!("configure-cli --config {INSTALLED} -a 10.0.2.9 10.0.2.10"), [true, true]),
+        (&format!("hsmd cluster remove-member cluster hsm1; {INSTALL}"), [false, false]),
+        (&format!("configure-cli --config {INSTALLED} -a 10.0.2.9 10.0.2.10"), [false, true]),
+        (GROW, [true, true]),
     ] {
         assert_eq!(checks_after(&cluster, line), expected, "{line}");
     }

@@ -91,15 +91,6 @@ fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
     assert_eq!(servers_with(&family, "CU bob"), [2, 3]);
     drop(bob);
 
-    // The dry run of another copy fails on server 3, which therefore gets nothing.
-    family.administer(0, "changePswd CU alice crypto456").with_code(0);
-    let mut alice = Process::start(console(&[]).arg(family.config_of(3)));
-    alice.send("loginHSM CU alice crypto123\n");
-    alice.wait_for("loginHSM success");
-    let output = family.play(MIRROR).with_code(4).stdout;
-    assert!(output.contains("not deleted: User bob(CU): server 3 of its cluster keeps the user"), "{output}");
-    drop(alice);
-
     family.stop(3);
     let output = family.play_with(&["--allow-unreachable"], &login).stdout;
     assert!(output.contains("server 3 of its cluster could not be asked"), "{output}");
@@ -108,6 +99,19 @@ fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
 
     family.play(MIRROR).with_code(0);
     assert!(servers_with(&family, "bob").is_empty());
+}
+
+#[test]
+fn a_member_that_fails_the_dry_run_keeps_the_user_on_its_fellows_too() {
+    let keeps_user = |requests: usize| {
+        let script = format!(
+            "loginHSM CO admin password1\ncreateUser CU bob crypto123\nserver 0\ndeleteUser CU bob\n\
+             createUser CU carol crypto123\n#! server 2 dies after {requests}\nsyncHSM all -delete\n"
+        );
+        let output = run(&mut console(&["--yes", "--dev", "1", "--clone", "2"]), &script).stdout;
+        output.contains("not deleted: User bob(CU): server 2 of its cluster keeps the user")
+    };
+    assert!((0..6).any(keeps_user));
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn repairs_source(hint: &str, source: usize) -> bool {
 /// Follows every hint of `compareHSM` that keeps the source, and returns whether there was any.
 fn follow_advice(family: &Family, source: usize) -> bool {
     follow_hints(family, source, |line| {
-        let marks = [" missed a deletion", " missed a creation: ", "If you mean to undo"];
+        let marks = [" missed a deletion", " missed a creation: ", "If you mean to "];
         (line.starts_with("To ") || marks.iter().any(|mark| line.contains(mark)))
             && !repairs_source(line, source)
     })

@@ -64,8 +64,9 @@ struct HsmLog<'a> {
     /// The next entries, at most [`LOOKAHEAD`].
     ahead: VecDeque<Entry>,
     rest: Box<dyn Iterator<Item = Entry> + 'a>,
-    /// When the HSM was created, or 0 if the log no longer has that record.
-    created: u64,
+    /// The time of the log's first record, or 0 if it has none. Earlier events are from before the HSM's creation, or
+    /// were pruned.
+    start: u64,
 }
 
 impl<'a> Timeline<'a> {
@@ -80,13 +81,13 @@ impl<'a> Timeline<'a> {
         let hsm = self.logs.len();
         let detail = self.detail;
         let mut records = records.peekable();
-        let created = records.peek().filter(|first| first.sequence == 0).map_or(0, |first| first.time);
+        let start = records.peek().map_or(0, |first| first.time);
 
         let mut senders = Senders::default();
         let entries =
             records.map(move |record| Entry { hsm, sender: senders.sender_of_next(&record), record });
         let rest = entries.filter(move |entry| detail == Detail::All || !entry.is_routine());
-        self.logs.push(HsmLog { ahead: VecDeque::new(), rest: Box::new(rest.fuse()), created });
+        self.logs.push(HsmLog { ahead: VecDeque::new(), rest: Box::new(rest.fuse()), start });
     }
 
     /// Takes from the other logs their records of the command that `first` records.
@@ -152,7 +153,7 @@ impl Iterator for Timeline<'_> {
         }
 
         let has_record = |hsm| first.hsm == hsm || others.iter().any(|other| other.hsm == hsm);
-        let mut existing = self.logs.iter().enumerate().filter(|(_, log)| log.created <= first.record.time);
+        let mut existing = self.logs.iter().enumerate().filter(|(_, log)| log.start <= first.record.time);
         let is_on_all = existing.all(|(hsm, _)| has_record(hsm));
         Some(Event { first, others, is_on_all })
     }
@@ -263,20 +264,23 @@ mod tests {
     #[test]
     fn a_much_later_record_is_another_event() {
         assert_eq!(merged([vec![change(0, 6, None)], vec![change(WINDOW, 6, None)]]), ["0 5000000"]);
-        assert_eq!(merged([vec![change(0, 6, None)], vec![change(WINDOW + 1, 6, None)]]), ["0!", "5000001!"]);
+        assert_eq!(merged([vec![change(0, 6, None)], vec![change(WINDOW + 1, 6, None)]]), ["0", "5000001!"]);
     }
 
     #[test]
     fn results_may_differ_unless_the_command_was_repeated() {
         assert_eq!(merged([vec![change(1, 6, FAILED)], vec![change(2, 6, None)]]), ["1 2"]);
         let repeated = vec![change(1, 6, FAILED), change(3, 6, None)];
-        assert_eq!(merged([repeated, vec![change(2, 6, None)]]), ["1!", "2 3"]);
+        assert_eq!(merged([repeated, vec![change(2, 6, None)]]), ["1", "2 3"]);
     }
 
     #[test]
     fn an_hsm_lacks_no_event_from_before_its_creation() {
         let old = vec![change(1, 6, None), change(3, 7, None)];
-        assert_eq!(merged([old, vec![AuditRecord::first(2)]]), ["1", "2!", "3!"]);
+        let pruned = AuditRecord { sequence: 7, ..AuditRecord::first(2) };
+        for first in [AuditRecord::first(2), pruned] {
+            assert_eq!(merged([old.clone(), vec![first]]), ["1", "2!", "3!"]);
+        }
     }
 
     #[test]

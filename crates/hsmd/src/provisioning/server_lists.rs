@@ -32,7 +32,7 @@ pub enum EditError {
 }
 
 /// Adds a member to the configuration files in a cluster's directory, or removes it. All other settings are
-/// preserved, except a key availability check that awaits this member. A file with comments is kept as a copy.
+/// preserved, except a key availability check that follows the number of HSMs. A file with comments is kept as a copy.
 pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> Result<(), EditError> {
     // Each file has its list of servers at a different JSON pointer.
     for (name, pointer) in [(CONFIG, "/servers"), (PKCS11_CONFIG, "/clusters/0/cluster/servers")] {
@@ -45,10 +45,10 @@ pub(super) fn edit_configs(cluster: &Path, member: &Member, change: Change) -> R
         let (previous, _) = config::read::<Value>(&path, &text).map_err(invalid)?;
         let mut config = previous.clone();
         let servers = config.pointer_mut(pointer).and_then(Value::as_array_mut);
-        edit_servers(servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?, member, change);
-        if change == Change::Add {
-            resume_availability_check(&mut config);
-        }
+        let servers = servers.ok_or_else(|| invalid("it has no list of servers".to_owned()))?;
+        edit_servers(servers, member, change);
+        let count = servers.len();
+        adapt_availability_check(&mut config, count);
         if config != previous {
             keep_copy_unless_plain(&path)?;
             replace_shared_json(&path, &config)?;
@@ -76,11 +76,11 @@ fn edit_servers(servers: &mut Vec<Value>, member: &Member, change: Change) {
     }
 }
 
-/// Turns the key availability check on, if it was off only because the cluster had a single HSM.
-fn resume_availability_check(config: &mut Value) {
+/// Turns the key availability check off for one HSM, and on for more, unless the user has chosen its state.
+fn adapt_availability_check(config: &mut Value, hsm_count: usize) {
     if let Some(Value::Object(options)) = config.pointer_mut("/clusters/0/cluster/options")
-        && options.remove(AWAITS_SECOND_HSM) == Some(true.into())
+        && options.get(AWAITS_SECOND_HSM) == Some(&true.into())
     {
-        options.insert("disable_key_availability_check".to_owned(), false.into());
+        options.insert("disable_key_availability_check".to_owned(), (hsm_count < 2).into());
     }
 }

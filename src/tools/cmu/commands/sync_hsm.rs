@@ -4,8 +4,6 @@
 //! deletions that each destination needs. After a dry run and a confirmation, it makes them. Finally it plans once
 //! more, to find out what still differs.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 
 use crate::tools::Permit;
@@ -22,17 +20,17 @@ use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::session::no_such_server;
+use crate::tools::cmu::transfer::dry_run::DryRun;
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_users, execute_plans};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
-use client::cluster::{PreparedRequest, ServerError};
 use client::interrupt::Interrupt;
+use protocol::Refusal;
 use protocol::direction::Restoring;
-use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
+use protocol::masked::InsertKeys;
 use protocol::user::UserType;
-use protocol::{Operation, Refusal};
 
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
@@ -117,7 +115,7 @@ impl Action for SyncHsm {
         let plans = sync.plans(&inventories);
         sync.covered_users = sync.selected_users(&inventories, &plans);
         let count_before_dry_run = plans.len();
-        let mut plans = sync.dry_run(plans)?;
+        let mut plans = DryRun { session: sync.session, source }.accepted(COMMAND.name, plans)?;
         if plans.len() < count_before_dry_run {
             // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
             sync.session.tally.note_differences();
@@ -208,9 +206,6 @@ impl SyncHsm {
     }
 }
 
-/// A failure, with the number of the server that has failed: the source or a destination.
-type ServerFailure = (usize, ServerError);
-
 /// A `syncHSM` command in progress.
 struct SyncRun<'a, 'b> {
     session: &'a mut Session<'b>,
@@ -257,72 +252,6 @@ impl SyncRun<'_, '_> {
         plan_all(self.session, inventories, from, &self.wanted)
     }
 
-    /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
-    /// example, because the copy needs approvals.
-    fn dry_run(&mut self, plans: Vec<CopyPlan>) -> Result<Vec<CopyPlan>, Stop> {
-        let mut accepted = Vec::new();
-        let mut reported_servers = BTreeSet::new();
-        for mut plan in plans {
-            let Some((number, failure)) = self.dry_run_plan(&mut plan)? else {
-                accepted.push(plan);
-                continue;
-            };
-            // The source may fail for several plans, but is reported only once.
-            if reported_servers.insert(number) {
-                let text =
-                    failure_lines(COMMAND.name, default_context, self.session.server(number), &failure);
-                self.session.console.print(&text);
-            }
-        }
-        Ok(accepted)
-    }
-
-    /// Does a plan's dry run, and returns the first failure, if any. The dry run is only a sample: an empty request to
-    /// insert keys if the plan has keys, and one user if the plan has users.
-    fn dry_run_plan(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
-        let key_failure = match plan.keys.is_empty() {
-            true => None,
-            false => self.dry_run_on(plan.destination, InsertKeys { copies: Vec::new() })?,
-        };
-        let user_failure = self.dry_run_user(plan)?;
-        Ok(key_failure.or(user_failure))
-    }
-
-    /// Does a dry run with the plan's first user. If another client has deleted that user from the source since the
-    /// comparison, the user is removed from the plan, and the next user is tried.
-    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
-        while let Some(&(id, _, on_conflict)) = plan.users.first() {
-            let source = self.source;
-            let extracted = self
-                .session
-                .watched(async |cluster| cluster.read(&[source], ExtractUser { id }).await)?
-                .pop();
-            match extracted {
-                Some(Ok(object)) => {
-                    let planned = plan.user_terms.get(&id).cloned();
-                    return self
-                        .dry_run_on(plan.destination, InsertUser { object, existing: on_conflict, planned });
-                }
-                Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
-                Some(Err(failure)) => {
-                    self.session.tally.failed(source, &failure);
-                    return Ok(Some((source, failure)));
-                }
-                None => break,
-            }
-        }
-        Ok(None)
-    }
-
-    fn dry_run_on(
-        &mut self,
-        number: usize,
-        operation: impl Operation,
-    ) -> Result<Option<ServerFailure>, Stop> {
-        let responses = self.session.dry_run(&[number], &PreparedRequest::new(operation)?);
-        Ok(responses.into_iter().find_map(Result::err).map(|failure| (number, failure)))
-    }
-
     /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
     /// the preview is printed as a warning, so that it goes to standard error even if hints are off.
     fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
@@ -350,7 +279,8 @@ impl SyncRun<'_, '_> {
     }
 
     fn pass_on_lives(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<(), Stop> {
-        let (source, interrupt) = (self.source, self.session.interrupt.clone());
+        let source = self.source;
+        let interrupt = self.session.interrupt.clone();
         let copying =
             async |cluster: &mut _| copy_equal_users(permit, cluster, source, plans, &interrupt).await;
         Ok(self.session.without_fault_count(copying)?)

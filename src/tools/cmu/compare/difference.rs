@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
+use super::differing_keys::visit_differing_keys;
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
 use super::plan::Items;
@@ -58,25 +59,6 @@ pub(in crate::tools::cmu) fn find_differences(all: &[&Inventory], evidence: &Evi
     }
     visit_differing_keys(all, |handle, keys| differences.extend(key_difference(all, handle, keys, evidence)));
     differences
-}
-
-/// Calls `visit` for each handle whose key is not the same everywhere, with each server's version of that key.
-pub(super) fn visit_differing_keys(
-    all: &[&Inventory],
-    mut visit: impl FnMut(KeyHandle, &[Option<&KeyFingerprint>]),
-) {
-    let mut cursors: Vec<_> = all.iter().map(|inventory| inventory.keys.iter().peekable()).collect();
-    let user_ids: Vec<UserIds> = all.iter().map(|inventory| UserIds::of(inventory, all)).collect();
-    // Each server's version of the key with the current handle, or `None` where the key is missing.
-    let mut keys = Vec::new();
-    // Each server's keys are sorted by handle, so merge the lists instead of building a map of all keys.
-    while let Some(handle) = cursors.iter_mut().filter_map(|keys| keys.peek()).map(|key| key.handle).min() {
-        keys.clear();
-        keys.extend(cursors.iter_mut().map(|keys| keys.next_if(|key| key.handle == handle)));
-        if !is_same_everywhere(all, &user_ids, &keys) {
-            visit(handle, &keys);
-        }
-    }
 }
 
 fn user_difference(all: &[&Inventory], name: &Name, evidence: &Evidence) -> Option<Difference> {
@@ -145,45 +127,6 @@ pub(in crate::tools::cmu) fn newest_credentials<'a>(
         let mut others = copies().filter(|(_, details)| !has_same_credentials(details, newest)).peekable();
         others.peek().is_some() && others.all(|(_, details)| supersedes(newest, details))
     })
-}
-
-/// Returns whether a key is identical on all servers. This is the fast path for most keys. The three slices
-/// have one element for each server.
-fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&KeyFingerprint>]) -> bool {
-    let (Some(first), Some(Some(first_key))) = (all.first(), keys.first()) else { return false };
-    all.iter().zip(user_ids).zip(keys).skip(1).all(|((inventory, user_ids), key)| {
-        key.is_some_and(|key| {
-            let is_equal = (key.value, key.attributes, key.m_value, key.approved)
-                == (first_key.value, first_key.attributes, first_key.m_value, first_key.approved);
-            is_equal
-                && match user_ids {
-                    UserIds::SameAsFirst => {
-                        (key.owner, &key.shared_with) == (first_key.owner, &first_key.shared_with)
-                    }
-                    UserIds::Different => {
-                        inventory.owner(key) == first.owner(first_key)
-                            && inventory.shared_with(key) == first.shared_with(first_key)
-                    }
-                }
-        })
-    })
-}
-
-/// Whether a server has the same user IDs as the first server. If so, a key's users can be compared by ID, without
-/// looking up their names.
-enum UserIds {
-    SameAsFirst,
-    Different,
-}
-
-impl UserIds {
-    fn of(inventory: &Inventory, all: &[&Inventory]) -> Self {
-        if all.first().is_some_and(|first| inventory.has_same_user_ids(first)) {
-            Self::SameAsFirst
-        } else {
-            Self::Different
-        }
-    }
 }
 
 fn key_difference(

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::difference::visit_differing_keys;
+use super::differing_keys::visit_differing_keys;
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::{Session, Stop};

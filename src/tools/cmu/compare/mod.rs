@@ -8,6 +8,7 @@ mod brief;
 mod consistency;
 mod copy_result;
 mod difference;
+mod differing_keys;
 mod evidence;
 mod gather;
 mod inventory;

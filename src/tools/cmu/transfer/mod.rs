@@ -4,6 +4,7 @@
 //! keys. `deleting` makes the plan's deletions. [`route`] copies one object, for `syncKey` and `syncUser`.
 
 mod deleting;
+pub(super) mod dry_run;
 mod progress;
 pub(super) mod route;
 pub(super) mod summary;
