@@ -118,6 +118,8 @@ struct Change {
 #[derive(Default)]
 struct Oracle {
     changes: Vec<Change>,
+    /// Each member that has pulled from its fellow, with the number of changes that there were by then.
+    pulls: Vec<(usize, usize)>,
     /// With wrong clocks, a restoration and a deletion in different clusters can appear in the other order.
     has_wrong_clocks: bool,
 }
@@ -155,13 +157,24 @@ impl Oracle {
     fn may_give(&self, item: &str, person: Option<&String>, members: [usize; 2]) -> bool {
         let counts =
             |change: &Change| change.takes && members.map(cluster_of).contains(&cluster_of(change.member));
-        let Some((taken, _)) = self.of(item, person).filter(|(_, change)| counts(change)).last() else {
+        let Some((taken, taking)) = self.of(item, person).filter(|(_, change)| counts(change)).last() else {
             return true;
         };
         // A share is granted to a name, so the grant to a namesake counts, too.
         let is_right = item.contains('/');
         let mut gifts = self.of(item, person.filter(|_| !is_right)).filter(|(_, change)| !change.takes);
-        gifts.any(|(given, _)| given > taken || (self.has_wrong_clocks && !is_right))
+        // Replication lets a key's copy outlast a deletion on the fellow member that did not know of it yet.
+        let outlasts = |given: usize, gift: &Change| {
+            let is_known =
+                |&(member, at): &(usize, usize)| member == taking.member && given < at && at <= taken;
+            KEYS.contains(&item)
+                && members == [gift.member, taking.member]
+                && gift.member == taking.member ^ 1
+                && !self.pulls.iter().any(is_known)
+        };
+        gifts.any(|(given, gift)| {
+            given > taken || (self.has_wrong_clocks && !is_right) || outlasts(given, gift)
+        })
     }
 
     /// Returns whether a mirror may delete an item: the source's cluster has deleted it, and nobody has restored it.
@@ -210,6 +223,7 @@ impl Oracle {
                 }
             }
             match words[1..] {
+                ["pull"] => self.pulls.push((member, self.changes.len())),
                 ["delete", key] => note(key, true, None),
                 ["deleteUser", name] => {
                     note(name, true, earlier(name));

@@ -122,13 +122,12 @@ fn the_commands_after_a_comparison_can_be_pasted_and_leave_the_source_alone() {
     let mut session = Session::start(&arguments, "xterm");
     session.wait_for(PROMPT);
     enter(&mut session, &login, "success on server 3");
-    let advice = enter(&mut session, "compareHSM 0", "To remove");
+    let advice = enter(&mut session, "compareHSM 0", "To repeat the deletion");
     let commands: String = advice.split_inclusive('\n').filter(|line| line.starts_with("  ")).collect();
-    assert_eq!(
-        commands,
-        "  server 2\r\n  deleteUser CU bob\r\n  server 3\r\n  deleteUser CU bob\r\n  exit\r\n"
-    );
+    assert_eq!(commands, "  server 0\r\n  syncHSM all -delete\r\n  exit\r\n");
     session.paste(&format!("{commands}compareHSM 0\r"));
+    session.wait_for("(y/n)?");
+    session.send("y\r");
     session.wait_for("3 users and 1 key are the same on servers 0-3");
 }
 

@@ -45,13 +45,9 @@ proptest! {
             }
         }
         let source = comparison.rsplit(' ').next().unwrap().parse().unwrap();
-        // Only this hint changes the source.
-        let hints = hints(&person.paste(&[&comparison]));
-        if let Some(hint) = hints.iter().find(|hint| hint.prose.contains("the newer credentials first")) {
-            person.follow(&Vec::from_iter(hint.commands.iter().map(String::as_str)));
-        }
+        prop_assert!((0..4).any(|_| !person.repair_source(&comparison, source)), "{}", person.session.everything());
         let before = family.state(source);
-        prop_assert!((0..4).any(|_| person.repair(&family, &comparison)), "{}", person.session.everything());
+        prop_assert!((0..6).any(|_| person.repair(&family, &comparison)), "{}", person.session.everything());
         prop_assert_eq!(family.state(source), before);
     }
 }
@@ -92,10 +88,31 @@ impl Person {
         person
     }
 
+    /// Compares, and follows the hints that give the source what it has missed. Returns whether there was any.
+    fn repair_source(&mut self, comparison: &str, source: usize) -> bool {
+        let marks = [
+            "the newer credentials first".to_owned(),
+            format!("To repair server {source}"),
+            format!("If server {source} missed a deletion"),
+        ];
+        let mut hints = hints(&self.paste(&[comparison]));
+        hints.retain(|hint| marks.iter().any(|mark| hint.prose.contains(mark)));
+        hints.first().map(|hint| self.follow_in_part(&hint.commands)).is_some()
+    }
+
+    /// Pastes a hint's lines one by one. A `syncHSM` may leave differences, which other hints repair.
+    fn follow_in_part(&mut self, lines: &[String]) {
+        for line in lines {
+            let text = self.paste(&[line]);
+            assert!(!has_failed(&text) || text.contains(" differs from server "), "{text}");
+        }
+    }
+
     /// Compares, and follows the hints that keep the source. Returns whether the HSMs were equal already.
     fn repair(&mut self, family: &Family, comparison: &str) -> bool {
         let text = self.paste(&[comparison]);
         let mut hints = hints(&text);
+        let is_partial = ["-restore", "-delete"].iter().any(|option| text.contains(option));
         // A condensed plan stands above the hints, but fails while it leaves newer credentials.
         hints.sort_by_key(|hint| !hint.prose.contains("put back the older credentials"));
         for Hint { prose, commands } in hints {
@@ -104,6 +121,7 @@ impl Person {
                 [] if prose.contains("deleteKey") => family.delete_keys(&prose),
                 [] => {}
                 [full] if full.starts_with("compareHSM full") => return self.repair(family, full),
+                _ if is_partial => self.follow_in_part(&commands),
                 _ => self.follow(&commands.iter().map(String::as_str).collect::<Vec<_>>()),
             }
         }

@@ -130,7 +130,8 @@ fn a_new_member_never_has_the_node_id_of_an_earlier_one_and_the_clients_keep_the
 fn members_that_disagree_about_users_need_a_choice() {
     let cluster = Cluster::activated(2);
     let daemon = cluster.run();
-    run_as_co(&cluster, "server 1\ncreateUser CU alice crypto12\ny").with_code(0);
+    run_as_co(&cluster, "server 1\ncreateUser CU alice crypto12\ny\nserver 0\ncreateUser CU bob crypto12\ny")
+        .with_code(0);
     let before = fs::read(cluster.path("hsm0/hsmd.json")).unwrap();
     assert!(change(&cluster, "add-member").with_code(1).stderr.contains("differ in "));
     let outsider = Cluster::activated(1);
@@ -140,6 +141,7 @@ fn members_that_disagree_about_users_need_a_choice() {
     change(&cluster, &format!("add-member --member {}", utf8(&cluster.path("hsm1")))).with_code(0);
     let _new = cluster.run_hsm(2);
     let users = listed_users(&cluster.play("listUsers\n").with_code(0).stdout);
-    assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [2, 3, 3]);
+    assert_eq!(users.iter().map(Vec::len).collect::<Vec<_>>(), [3, 3, 3]);
+    assert!(users[2] == users[1] && users[2] != users[0], "{users:?}");
     drop(daemon);
 }

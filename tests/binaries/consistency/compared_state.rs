@@ -22,6 +22,8 @@ const TABLE: &[(&str, Row)] = &[
     ("CreateUser", Case("co 'server 0' 'createUser CU eve password1'", ONE)),
     ("DeleteUser", Case("co 'server 0' 'deleteUser CU bob'", ONE)),
     ("ForceDeleteUser", CoveredBy("DeleteUser")),
+    ("RepeatUserDeletion", CoveredBy("DeleteUser")),
+    ("RepeatKeyDeletions", CoveredBy("DeleteKey")),
     ("ChangePassword", Case("co 'server 0' 'changePswd CU bob password2'", ONE)),
     ("ResetCredentials", CoveredBy("ChangePassword")),
     ("RegisterQuorumKey", Case("register admin 'server 0'", ONE)),

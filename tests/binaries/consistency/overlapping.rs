@@ -40,7 +40,8 @@ const OF_KEY: Change = Change {
     login: ALICE,
     line: "setAttribute 6 3 renamed",
     copy: "syncKey 6 1",
-    diverge: "setAttribute 6 260 0",
+    // The source withdraws the right, because `syncHSM` would not give it back.
+    diverge: "server 0\nsetAttribute 6 260 0",
     probe: ("getAttribute 6 3", "original"),
 };
 
@@ -148,7 +149,7 @@ fn a_preco_who_becomes_a_co_during_the_prompt_is_not_copied() {
 
 #[test]
 fn the_first_copy_is_inserted_with_a_warning_if_the_source_is_lost() {
-    for change in [OF_USER, OF_KEY] {
+    for change in [OF_USER, Change { diverge: "setAttribute 6 260 0", ..OF_KEY }] {
         let stage = Stage::new();
         let mut copying = stage.at_confirmation(&change, change.copy);
         run(&mut hsmd(&["fault", "--dir", utf8(&stage.cluster.path("")), "server 0 restarts"]), "")
@@ -200,7 +201,8 @@ fn for_each_pair(test: fn(&Change, &str)) {
 impl Change {
     /// Returns whether a copy extracts nothing while only its source lacks this change.
     fn is_left_alone_by(&self, copy: &str) -> bool {
-        self.line.starts_with("changePswd") && copy.starts_with("syncHSM")
+        ["changePswd", "deleteUser", "guest 0"].iter().any(|word| self.line.contains(word))
+            && copy.starts_with("syncHSM")
     }
 
     /// Returns the exit code of a copy that follows this change. Only that of a deleted user fails.

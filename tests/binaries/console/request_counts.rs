@@ -103,11 +103,11 @@ fn cloudhsm_cli_as_an_admin() {
         ("user delete --username carol --role crypto-user", "4 DeleteUser, 4 ListMembers, 2 ListUsers"),
         (
             "user replicate --username bob --role crypto-user --source-cluster-id east --destination-cluster-id east",
-            "1 ExtractUser, 4 InsertUser, 6 ListMembers, 4 ListUsers, 4 PrintUsers",
+            "1 ExtractUser, 4 InsertUser, 6 ListMembers, 4 ListUsers, 4 PrintUsers, 2 RecallPast",
         ),
         (
             REPLICATE_KEY,
-            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 4 PrintUsers, 2 SearchKeys",
+            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 4 PrintUsers, 2 RecallPast, 2 SearchKeys",
         ),
     ];
     let login = format!("login --username admin --role admin --password {CO_PASSWORD}");
@@ -139,7 +139,10 @@ fn cloudhsm_cli_as_a_crypto_user() {
             "crypto sign ecdsa --key-filter attr.label=b --hash-function sha256 --data AAAA",
             "1 InspectKey, 2 ListMembers, 2 SearchKeys, 1 Sign",
         ),
-        (REPLICATE_KEY, "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 2 SearchKeys"),
+        (
+            REPLICATE_KEY,
+            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 2 RecallPast, 2 SearchKeys",
+        ),
         ("key delete --filter attr.label=renamed", "4 DeleteKey, 2 DescribeKey, 4 ListMembers, 2 SearchKeys"),
     ];
     check(

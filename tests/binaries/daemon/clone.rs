@@ -117,7 +117,7 @@ fn a_source_that_is_ambiguous_damaged_or_uninitialized_is_refused() {
     let east = Cluster::activated(2);
     let script = format!("loginHSM CO admin {CO_PASSWORD}\nserver 1\ncreateUser CU alice crypto123\ny\n");
     let daemon = east.run();
-    east.play(&script).with_code(0);
+    east.play(&format!("{script}server 0\ncreateUser CU bob crypto123\ny\n")).with_code(0);
     daemon.kill();
     fs::write(east.path("hsm0/cluster.crt"), "").unwrap();
     beside(&east, "hsmd cluster init --csr --nodes 1 --dir new").with_code(0);

@@ -237,12 +237,8 @@ fn the_keys_of_an_hsm_without_its_master_key_are_rescued_as_the_manual_says() {
         .replace("DIR", "--yes cluster")
         .replace("-hpswd", CO_PASSWORD)
         .replace("FILE", &format!("FILE --net {net}.0 --port {port}"));
-    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT\n{steps}")).with_code(4);
-    assert!(!cluster.path("../RESCUED").exists(), "the backup would bring the leaver back");
-    let deletion = format!("cloudhsm_mgmt_util rescue -c '{}' -c 'deleteUser CU leaver'", officer.trim_end());
-    let (_, last) = steps.split_once("hsmd start rescue").unwrap();
-    beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT; hsmd start rescue; {deletion}{last}"))
-        .with_code(0);
+    let rescued = beside(&cluster, &format!("trap 'hsmd stop rescue' EXIT\n{steps}")).with_code(0).stdout;
+    assert!(rescued.contains("to delete: User leaver(CU)"), "{rescued}");
     daemon.kill();
 
     beside(&cluster, "mv cluster old; hsmd restore cluster RESCUED; hsmd start cluster").with_code(0);

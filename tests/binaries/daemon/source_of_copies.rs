@@ -39,10 +39,14 @@ fn the_member_that_has_every_key_is_copied_even_if_it_is_stopped() {
 #[test]
 fn if_no_member_is_whole_only_a_backup_is_made_and_a_named_member_is_copied_as_it_is() {
     type Difference = (fn(&Cluster), &'static str);
+    /// Each member misses a change of users.
+    fn diverge(cluster: &Cluster, change: &str) {
+        cluster.apply(&[OFFICER, "server 0", "createUser CU ann password1", "server 1", change]);
+    }
     let differences: [Difference; 4] = [
-        (|it| it.apply(&[OFFICER, "server 1", "createUser CU dave password1"]), "hsm0 differ in dave(CU)\n"),
-        (|it| it.apply(&[OFFICER, "server 1", "deleteUser CU bob"]), "hsm0 differ in bob(CU)\n"),
-        (|it| it.apply(&[OFFICER, "server 1", "changePswd CU bob password2"]), "hsm0 differ in bob(CU)\n"),
+        (|it| diverge(it, "createUser CU dave password1"), "hsm0 differ in ann(CU), dave(CU)\n"),
+        (|it| diverge(it, "deleteUser CU bob"), "hsm0 differ in ann(CU), bob(CU)\n"),
+        (|it| diverge(it, "changePswd CU bob password2"), "hsm0 differ in ann(CU), bob(CU)\n"),
         (
             |it| (0..2).for_each(|node| change_keys_on(it, node, GENERATE)),
             "what cluster/hsm1 did to key 131078\n",

@@ -24,8 +24,14 @@ pub(in crate::tools::cmu) fn source_repairs(
     }
 
     let mut hints = Vec::new();
+    let mut named = Vec::new();
     for (Objection { fate, witness }, missed) in missed {
         let items = Items::merged(missed.iter().map(|(items, _)| *items));
+        // Of several members that have made the same deletions, one is enough.
+        if named.contains(&items) {
+            continue;
+        }
+        named.push(items.clone());
         if fate != Fate::Deleted {
             hints.extend(items.iter().filter_map(|items| both_ways(session, items, source, witness)));
             continue;
