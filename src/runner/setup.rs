@@ -4,7 +4,7 @@
 //!
 //! A line may be a command of `cloudhsm_mgmt_util` ("the console"), `key_mgmt_util` or `cloudhsm-cli`. Each line runs
 //! in a session of its own, in whichever tool accepts it. That session first repeats the set-up's last login. Only
-//! consecutive lines that generate token keys share a session, because connecting would take most of their time.
+//! consecutive lines of one tool that make token keys share a session, because connecting takes most of their time.
 //!
 //! A new cluster has a PRECO, but no CO. To *activate* the cluster is to change the PRECO's password, which makes that
 //! user a CO.
@@ -216,8 +216,8 @@ impl Runner {
             return Err(RunnerError::Interrupted);
         }
         let Some(tool) = validate(line)? else { return Ok(()) };
-        let may_share = self.may_share_session(line);
-        if !may_share {
+        let may_share = self.may_share_session(tool, line);
+        if !may_share || open.as_ref().is_some_and(|session| session.tool != tool) {
             self.finish(open)?;
         }
         let session = match open {
@@ -268,18 +268,10 @@ impl Runner {
     }
 
     /// Returns whether a line can share a session with its neighbours, because its result is the same in any session.
-    /// The line must be a complete command that generates token keys, since a shared session would keep a session key
-    /// for later lines. And no fault may have been injected, since a fault may count connections or requests.
-    fn may_share_session(&self, line: &str) -> bool {
-        let words: Vec<&str> = line.split_whitespace().take(2).collect();
-        let generates = matches!(words[..], ["key", "generate-symmetric" | "generate-asymmetric-pair"]);
-        let asks_for_session_key =
-            |word: &String| word == "--session" || word.to_lowercase().ends_with("token=false");
-
-        generates
-            && !line.ends_with('\\')
-            && !self.clusters.has_faults()
-            && shlex::split(line).is_some_and(|words| !words.iter().any(asks_for_session_key))
+    /// It must make token keys, since a shared session would keep a session key for later lines. And no fault may have
+    /// been injected, since a fault may count connections or requests.
+    fn may_share_session(&self, tool: Tool, line: &str) -> bool {
+        tool.makes_token_keys(line) && !self.clusters.has_faults()
     }
 }
 

@@ -20,6 +20,7 @@ use files::Protection;
 
 /// A session that runs the lines that it is sent, until one fails.
 pub(super) struct SetupSession {
+    pub(super) tool: Tool,
     /// The lines that log in, until they are sent with the first command.
     login: String,
 
@@ -86,7 +87,7 @@ impl SetupSession {
             Ended { status, printed, reports, effects, error }
         });
 
-        Self { login, lines, idle, thread }
+        Self { tool, login, lines, idle, thread }
     }
 
     pub(super) fn send(&mut self, line: &str) {

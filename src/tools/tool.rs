@@ -145,6 +145,16 @@ impl Tool {
         }
     }
 
+    /// Returns whether a line is a whole command that only creates token keys. Such a command asks nothing, and leaves
+    /// nothing in its session.
+    pub(crate) fn makes_token_keys(self, line: &str) -> bool {
+        match self {
+            Self::Cmu => false,
+            Self::Kmu => kmu::makes_token_keys(line),
+            Self::Cli => self.continued(line).is_none() && cli::makes_token_keys(line),
+        }
+    }
+
     /// Returns the values by which a line selects keys, such as `7` in `deleteKey -k 7` and `0x7` in `key-reference=0x7`.
     pub(crate) fn key_words(self, line: &str) -> Vec<&str> {
         match self {

@@ -83,6 +83,12 @@ pub(crate) fn intent(line: &str) -> Option<Intent> {
     })
 }
 
+/// Returns whether a line is a valid command that generates token keys.
+pub(crate) fn makes_token_keys(line: &str) -> bool {
+    let Ok(Line { command: LineCommand::Command(command), .. }) = parse(line) else { return false };
+    matches!(&*command, Command::Key(command) if command.makes_token_keys())
+}
+
 /// Returns whether the line is a `login` without a password, for the user whom `CLOUDHSM_PIN` names.
 pub(crate) fn is_login_by_pin(line: &str) -> bool {
     let Ok(Line { command: LineCommand::Command(command), .. }) = parse(line) else { return false };

@@ -38,8 +38,8 @@ pub(crate) use key::class_name;
 pub(crate) use language::language;
 pub use line::Line;
 pub(crate) use line::{
-    LineCommand, LineError, PASSWORD_OPTIONS, intent, is_login_by_pin, leading_dash_tip, parse,
-    with_successor,
+    LineCommand, LineError, PASSWORD_OPTIONS, intent, is_login_by_pin, leading_dash_tip, makes_token_keys,
+    parse, with_successor,
 };
 pub(crate) use quoting::Quoting;
 pub(crate) use redact::{lacks_password, redact, without_quoted_secrets};

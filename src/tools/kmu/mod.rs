@@ -40,3 +40,4 @@ pub(crate) use session::{Logins, ServerResults, Session};
 pub(crate) use single::{SingleCommand, SingleError};
 pub(crate) use start::{list_commands, start_up};
 pub(crate) use stop::{CommandOutput, Stop};
+pub(crate) use template::makes_token_keys;

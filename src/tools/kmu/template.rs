@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use super::attest::{ATTEST, AsExpected};
 use super::create::{Conditions, KeyReport, create};
-use super::{Code, CommandOutput, Session, Stop, frame};
+use super::{COMMANDS, Code, CommandOutput, Intent, Session, Stop, frame};
 use crate::tools::advice::length_advice;
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError};
+use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::tools::outcome::Origin;
 use client::dispatch::logged_in_first;
 use client::keys::{Minimum, Placement};
@@ -134,6 +134,16 @@ impl Template {
         }
         Ok(text)
     }
+}
+
+/// Returns whether a line has a command that creates keys, and does not ask for session keys.
+pub(crate) fn makes_token_keys(line: &str) -> bool {
+    let (word, arguments) = split(line).unwrap_or_default();
+    let Some(command) = COMMANDS.get(word).filter(|command| command.intent == Intent::Change) else {
+        return false;
+    };
+    ParsedArgs::read(COMMANDS.layout, command.arguments, arguments)
+        .is_ok_and(|args| args.takes(&SESSION) && !args.has(&SESSION))
 }
 
 /// Returns whether a new key matches its template. A public key is always extractable.

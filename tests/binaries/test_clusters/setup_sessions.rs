@@ -1,4 +1,4 @@
-//! Consecutive lines of a set-up file that generate token keys share a session, which changes nothing else.
+//! Consecutive lines of a set-up file that make token keys share a session, which changes nothing else.
 
 use std::fs;
 
@@ -11,6 +11,16 @@ const START: &str =
     "createUser CU alice password1\ncreateUser CU bob password1\nloginHSM CU alice password1\n";
 const KEY: &str = "key generate-symmetric aes --key-length-bytes 16 --label key";
 const PAIR: &str = "key generate-asymmetric-pair ec --curve secp256r1 --public-label a --private-label b";
+const OLDER_KEY: &str = "genSymKey -t 31 -s 16 -l older";
+const OLDER_PAIR: &str = "genECCKeyPair -i 2 -l pair -u 4";
+
+#[test]
+fn token_keys_of_one_tool_share_a_login() {
+    let one = logins(OLDER_KEY);
+    assert_eq!(logins(&format!("{OLDER_KEY}\n#! next key 70 80\n{OLDER_PAIR}\n{OLDER_KEY}")), one);
+    assert_eq!(logins(&format!("{OLDER_KEY}\n{OLDER_KEY} -sess\n{OLDER_KEY}")), one + 2);
+    assert_eq!(logins(&format!("{OLDER_KEY}\n{KEY}\n{KEY}\n{OLDER_KEY}")), one + 2);
+}
 
 #[test]
 fn token_keys_share_a_login_until_another_line_or_a_fault() {
@@ -34,7 +44,7 @@ fn logins(lines: &str) -> usize {
 }
 
 /// Lines that succeed.
-const LINES: [&str; 10] = [
+const LINES: [&str; 13] = [
     KEY,
     KEY,
     PAIR,
@@ -42,7 +52,10 @@ const LINES: [&str; 10] = [
     "key generate-symmetric aes --key-length-bytes 16 --label session --attributes token=false",
     "key generate-symmetric generic-secret --key-length-bytes 9 --label '#! a -hpswd'",
     "loginHSM CU bob password1",
-    "genSymKey -t 31 -s 16 -l older",
+    OLDER_KEY,
+    OLDER_KEY,
+    OLDER_PAIR,
+    "genSymKey -t 31 -s 16 -l session -sess",
     "# A comment",
     "y",
 ];
@@ -62,6 +75,9 @@ const ENDINGS: [&str; 7] = [
 fn a_failure_below_a_shared_line_is_that_of_a_session_of_its_own() {
     for ending in ENDINGS {
         assert_as_in_own_sessions(&[KEY, PAIR, ending, KEY]);
+    }
+    for ending in ["#! next key 6", "genSymKey -t 31 -s 17 -l key", "importPubKey -l key -f missing.pem"] {
+        assert_as_in_own_sessions(&[OLDER_KEY, OLDER_PAIR, ending, OLDER_KEY]);
     }
 }
 

@@ -6,10 +6,11 @@ use serde::Serialize;
 use super::attributes::{Setting, new_key};
 use super::create::{CreationOptions, PrivateQuorum, Quorum, create_keys};
 use super::view::KeyView;
-use crate::tools::cli::response::{CliResult, success};
+use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
-use protocol::key::{Curve, KeyClass, KeySpec, ParameterSet};
+use client::ops::NewKey;
+use protocol::key::{Curve, KeyClass, KeySpec, Lifetime, ParameterSet};
 
 /// `key generate-symmetric`
 #[derive(Subcommand)]
@@ -37,12 +38,23 @@ pub(super) struct SecretKey {
     quorum: Quorum,
 }
 
+impl SecretKey {
+    fn new_key(&self) -> Result<NewKey, CliError> {
+        new_key(KeyClass::Secret, &self.label, self.creation.lifetime(), &self.attributes)
+    }
+}
+
 #[derive(Serialize)]
 pub(super) struct OneKey {
     pub(super) key: Option<KeyView>,
 }
 
 impl Symmetric {
+    pub(super) fn makes_token_key(&self) -> bool {
+        let (Self::Aes(options) | Self::GenericSecret(options)) = self;
+        options.new_key().is_ok_and(|key| key.template.lifetime == Lifetime::Token)
+    }
+
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let (options, spec_of_length): (_, fn(u32) -> KeySpec) = match self {
             Self::Aes(options) => (options, |bytes| KeySpec::Aes { bytes }),
@@ -50,11 +62,9 @@ impl Symmetric {
         };
         session.result.record_origin(Origin::Randomness);
         let spec = spec_of_length(options.key_length_bytes);
-        let key =
-            new_key(KeyClass::Secret, &options.label, options.creation.lifetime(), &options.attributes)?;
         let created = create_keys(
             session,
-            [(KeyClass::Secret, key)],
+            [(KeyClass::Secret, options.new_key()?)],
             &options.creation,
             options.quorum.values()?,
             async |cluster, [key]| Ok([cluster.generate_key(spec, key).await?]),
@@ -165,6 +175,12 @@ struct TwoKeys {
 }
 
 impl Pair {
+    pub(super) fn makes_token_keys(&self) -> bool {
+        let (Self::Rsa(Rsa { pair, .. }) | Self::Ec(Ec { pair, .. }) | Self::MlDsa(MlDsa { pair, .. })) =
+            self;
+        pair.new_keys().is_ok_and(|keys| keys.iter().all(|(_, key)| key.template.lifetime == Lifetime::Token))
+    }
+
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
             Self::Rsa(Rsa { pair, modulus_size_bits: bits, public_exponent: exponent }) => {
@@ -184,15 +200,18 @@ impl Pair {
 }
 
 impl KeyPairOptions {
-    fn create_keys(self, session: &mut Session<'_>, spec: KeySpec) -> CliResult {
-        session.result.record_origin(Origin::Randomness);
+    fn new_keys(&self) -> Result<[(KeyClass, NewKey); 2], CliError> {
         let lifetime = self.creation.lifetime();
         let public = new_key(KeyClass::Public, &self.public_label, lifetime, &self.public_attributes)?;
         let private = new_key(KeyClass::Private, &self.private_label, lifetime, &self.private_attributes)?;
-        let keys = [(KeyClass::Public, public), (KeyClass::Private, private)];
+        Ok([(KeyClass::Public, public), (KeyClass::Private, private)])
+    }
+
+    fn create_keys(self, session: &mut Session<'_>, spec: KeySpec) -> CliResult {
+        session.result.record_origin(Origin::Randomness);
         let created = create_keys(
             session,
-            keys,
+            self.new_keys()?,
             &self.creation,
             self.quorum.values()?,
             async |cluster, [public, private]| cluster.generate_key_pair(spec, public, private).await,

@@ -71,6 +71,14 @@ impl Command {
         }
     }
 
+    pub(super) fn makes_token_keys(&self) -> bool {
+        match self {
+            Self::GenerateAsymmetricPair(pair) => pair.makes_token_keys(),
+            Self::GenerateSymmetric(symmetric) => symmetric.makes_token_key(),
+            _ => false,
+        }
+    }
+
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         // `replicate` selects its two clusters itself, and connects to each.
         if let Self::Replicate(replicate) = self {
