@@ -167,10 +167,7 @@ impl Oracle {
         let outlasts = |given: usize, gift: &Change| {
             let is_known =
                 |&(member, at): &(usize, usize)| member == taking.member && given < at && at <= taken;
-            KEYS.contains(&item)
-                && members == [gift.member, taking.member]
-                && gift.member == taking.member ^ 1
-                && !self.pulls.iter().any(is_known)
+            KEYS.contains(&item) && gift.member == taking.member ^ 1 && !self.pulls.iter().any(is_known)
         };
         gifts.any(|(given, gift)| {
             given > taken || (self.has_wrong_clocks && !is_right) || outlasts(given, gift)
