@@ -24,6 +24,7 @@ mod hsms;
 mod jce;
 mod listing;
 mod memory;
+mod mirror;
 mod objects;
 mod one_shot;
 mod openssl;
@@ -53,6 +54,7 @@ const COMPARISONS: &[Named] = &[
     ("durable", durable::compare),
     ("full", full::compare),
     ("drift", drift::compare),
+    ("mirror", mirror::compare),
     ("rehearsal", rehearsal::compare),
     ("distant", distant::compare),
     ("memory", memory::compare),
