@@ -108,7 +108,7 @@ For a cluster that begins with the users and keys of a setup file, run these com
         /// Node ID; IDs must be unique in a clone family [default: after the cluster's highest, and not that of a clone beside it]
         #[arg(long)]
         node_id: Option<u32>,
-        /// Copy the users and keys from this HSM [default: any, if all have the same users]
+        /// Copy the users and keys from this HSM [default: one that lacks nothing]
         #[arg(long, value_name = "HSM_DIR")]
         member: Option<PathBuf>,
     },

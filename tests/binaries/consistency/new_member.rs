@@ -1,6 +1,8 @@
 //! A change of users that misses a member of a lasting cluster is never reported as a success.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::Write;
+use std::process::Command;
 
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers};
@@ -95,6 +97,40 @@ fn a_member_that_joins_between_the_phases_is_named() {
         let exited = session.end().with_code(if is_console { 4 } else { 1 });
         assert_has(&(exited.stdout + &exited.stderr), &cluster.address(2));
     }
+}
+
+/// `add-member` reads its source's users twice, and its master key after each reading. A pipe in place of that file
+/// holds the command there.
+#[test]
+fn a_change_during_add_member_reaches_the_new_member_or_is_partial() {
+    let (cluster, _daemon) = with_officers();
+    let [master, saved] = ["hsm1/master.key", "saved.key"].map(|name| cluster.path(name));
+    let key = fs::read(&master).unwrap();
+    let make_pipe = || run(Command::new("mkfifo").arg(&master), "").with_code(0);
+    let delete = |name| cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ndeleteUser CO {name}\n"));
+    fs::rename(&master, &saved).unwrap();
+    make_pipe();
+    let mut add = hsmd(&["cluster", "add-member", utf8(&cluster.path("")), "--member"]);
+    let adding = Process::start(add.arg(cluster.path("hsm1")));
+
+    let mut first_reading = File::create(&master).unwrap();
+    delete("carol").with_code(0);
+    fs::remove_file(&master).unwrap();
+    make_pipe();
+    first_reading.write_all(&key).unwrap();
+    drop(first_reading);
+
+    let mut second_reading = File::create(&master).unwrap();
+    let late = delete("dave");
+    fs::rename(&saved, &master).unwrap();
+    second_reading.write_all(&key).unwrap();
+    drop(second_reading);
+    adding.end().with_code(0);
+
+    assert_has(&late.with_code(4).stderr, &cluster.address(2));
+    let _member = cluster.run_hsm(2);
+    let users = cluster.play("listUsers\n").with_code(0).stdout;
+    assert_eq!([users.matches("carol").count(), users.matches("dave").count()], [0, 1], "{users}");
 }
 
 #[test]

@@ -131,7 +131,7 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     let (entry, listen) = roster.next_entry(new, &template)?;
     let directory = cluster.join(&entry.directory);
     // Users are not replicated, so the new member must not miss a change of users. Once the HSMs list the new member,
-    // clients change no user until that member runs. Therefore update the lists first, and only then read the source
+    // clients refuse or report a change that misses it. Therefore update the lists first, and only then read the source
     // again for the copy.
     let listed = roster.write_lists(&entry.member, Change::Add);
     let reloaded = roster.reload();
