@@ -299,12 +299,26 @@ fn history_count() -> u64 {
     std::env::var("HISTORIES").map_or(500, |count| count.parse().unwrap())
 }
 
+fn judge_history(steps: &[String], has_wrong_clocks: bool) -> Result<usize, String> {
+    let mut family = Family::play("");
+    let mut oracle = Oracle { has_wrong_clocks, ..Oracle::default() };
+    steps.iter().map(|step| oracle.run(&mut family, step)).sum()
+}
+
+/// Removes steps from a history for as long as it fails.
+fn shortened(mut steps: Vec<String>, fails: impl Fn(&[String]) -> bool) -> Vec<String> {
+    while let Some(shorter) =
+        (0..steps.len()).map(|index| [&steps[..index], &steps[index + 1..]].concat()).find(|it| fails(it))
+    {
+        steps = shorter;
+    }
+    steps
+}
+
 fn check_histories(has_wrong_clocks: bool) {
     let mut judged = 0;
     for seed in 0..history_count() {
         let mut random = Random(seed);
-        let mut family = Family::play("");
-        let mut oracle = Oracle { has_wrong_clocks, ..Oracle::default() };
         let mut steps = Vec::new();
         for _ in 0..40 {
             let one = random.below(4);
@@ -325,9 +339,11 @@ fn check_histories(has_wrong_clocks: bool) {
                 88..=92 if has_wrong_clocks => clock(&mut random),
                 _ => format!("{one} pull"),
             });
-            let verdict = oracle.run(&mut family, steps.last().unwrap());
-            judged += verdict.unwrap_or_else(|fault| panic!("seed {seed}: {fault}: {}", steps.join("; ")));
         }
+        judged += judge_history(&steps, has_wrong_clocks).unwrap_or_else(|_| {
+            let steps = shortened(steps, |steps| judge_history(steps, has_wrong_clocks).is_err());
+            panic!("seed {seed}: {:?}: {}", judge_history(&steps, has_wrong_clocks), steps.join("; "))
+        });
     }
     assert!(judged as u64 > 2 * history_count(), "the repairs have done little: {judged}");
 }
