@@ -50,6 +50,13 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
         ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
+        // A user does not take over the restoration of the namesake whom she replaces.
+        (
+            "23 deleteUser bob; 23 createUser bob; 1 sync 3; 23 deleteUser bob; 3 restore 0; 0 sync 3; 0 sync 1; \
+             2 sync 0",
+            "bob",
+            false,
+        ),
         // A restoration in a drill neither undoes a later deletion, nor yields to it.
         ("01 delete 6; 2 mirror 0; 01 syncKey 6 4; 2 sync 0", "6", true),
         ("01 delete 6; 0 syncKey 6 4; 23 delete 6; 2 sync 0", "6", false),
@@ -109,6 +116,8 @@ fn an_hsm_repeats_a_deletion_only_on_a_proof_that_covers_what_it_has() {
 struct Change {
     item: String,
     takes: bool,
+    /// The position of the deletion that a mirror has only repeated here.
+    repeats: Option<usize>,
     member: usize,
     /// The password of the user whom the item names, as the member had it, which tells her from her namesakes.
     person: Option<String>,
@@ -157,7 +166,9 @@ impl Oracle {
     fn may_give(&self, item: &str, person: Option<&String>, members: [usize; 2]) -> bool {
         let counts =
             |change: &Change| change.takes && members.map(cluster_of).contains(&cluster_of(change.member));
-        let Some((taken, taking)) = self.of(item, person).filter(|(_, change)| counts(change)).last() else {
+        let takings = self.of(item, person).filter(|(_, change)| counts(change));
+        let takings = takings.map(|(at, change)| change.repeats.unwrap_or(at));
+        let Some((taken, taking)) = takings.max().map(|at| (at, &self.changes[at])) else {
             return true;
         };
         // A share is granted to a name, so the grant to a namesake counts, too.
@@ -209,7 +220,7 @@ impl Oracle {
             let earlier = |item: &str| person_in(&before[member], item);
             let source = words.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
             let mut note = |item: &str, takes, person| {
-                self.changes.push(Change { item: item.to_owned(), takes, member, person });
+                self.changes.push(Change { item: item.to_owned(), takes, repeats: None, member, person });
             };
             // The deletion of a user who is back has ended no share of a key that her cluster does not have.
             for name in USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name)) {
@@ -236,7 +247,7 @@ impl Oracle {
                     }
                 }
                 [mode @ ("sync" | "mirror"), _] => {
-                    judged += self.judge(family, mode, [source, member], &before[member])?
+                    judged += self.judge(family, mode, [source, member], &before[member])?;
                 }
                 _ => {}
             }
@@ -271,7 +282,11 @@ impl Oracle {
             if mode == "sync" || !self.may_delete(item, person.as_ref(), [source, member]) {
                 return Err(format!("{item} is lost on member {member}"));
             }
-            self.changes.push(Change { item: item.clone(), takes: true, member, person });
+            let originals = self.of(item, person.as_ref());
+            let originals =
+                originals.filter(|(_, it)| it.takes && cluster_of(it.member) == cluster_of(source));
+            let repeats = originals.map(|(at, it)| it.repeats.unwrap_or(at)).max();
+            self.changes.push(Change { item: item.clone(), takes: true, repeats, member, person });
         }
         Ok(judged)
     }

@@ -117,7 +117,7 @@ impl Context<'_> {
         events
     }
 
-    /// Returns the life of a user after a copy, which has the life `copied`. `present` is the user whom it replaces.
+    /// Returns the life of a user after a copy, which has the life `copied`. `present` is the same user on this HSM.
     ///
     /// The copy passes on its identity, and the later stamp. If this HSM has a later deletion, the copy is a
     /// restoration, which raises the stamp above that deletion.

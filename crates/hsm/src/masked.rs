@@ -159,7 +159,12 @@ impl Decide for InsertUser {
         let existing_id = found.ok().map(|(id, _)| id);
         context.hsm.check_quorum_key_unique((user_type, existing_id), quorum_key.as_ref())?;
         let account = Account::new(user_type, &name);
-        let life = context.life_after_copy(&account, life, existing_id, self.planned.as_ref())?;
+        // The restoration of a namesake says nothing about this user.
+        let same_user = found.ok().filter(|(id, present)| {
+            context.hsm.lives.of(*id).identity == life.identity || present.password == password
+        });
+        let life =
+            context.life_after_copy(&account, life, same_user.map(|(id, _)| id), self.planned.as_ref())?;
 
         let Ok((id, present)) = found else {
             let id = context.new_user_id(user_type, &name)?;
