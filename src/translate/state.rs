@@ -274,7 +274,7 @@ impl State {
     pub(super) fn shared_user_names(&mut self, list: &str) -> Vec<String> {
         let user = |word: &str| {
             let is_name = is_label(word) && expansions(word).next().is_none();
-            let name = word.strip_suffix("(CU)").unwrap_or(word);
+            let name = word.trim_suffix("(CU)");
             if is_name { Some((UserType::Cu, name.to_owned())) } else { self.user(word) }
         };
         let users: Vec<User> = list.split(',').filter_map(user).collect();

@@ -141,7 +141,6 @@ pub(crate) fn warn(program: &str, warnings: &[impl Display]) {
 
 /// Converts the result of `main` to an exit code, and prints its error if it has one. An error consists of its exit
 /// code and its message. If a write to standard output has failed, that is reported too, and the code is at least 1.
-#[must_use]
 pub(crate) fn exit(program: &str, result: Result<u8, (u8, String)>) -> ExitCode {
     let (code, error) = match result {
         Ok(code) => (code, None),

@@ -10,7 +10,7 @@ pub(crate) fn parse_number<N: TryFrom<u64>>(word: &str) -> Option<N> {
 
 /// Parses whole bytes in digits of either case, with or without `0x`.
 pub(crate) fn parse_bytes(word: &str) -> Option<Vec<u8>> {
-    HEXLOWER_PERMISSIVE.decode(word.strip_prefix("0x").unwrap_or(word).as_bytes()).ok()
+    HEXLOWER_PERMISSIVE.decode(word.trim_prefix("0x").as_bytes()).ok()
 }
 
 /// Like [`parse_bytes`], for a value that is text unless it begins with `0x`.

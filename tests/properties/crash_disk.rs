@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::{Arc, Mutex};
 
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk(File);
@@ -59,32 +59,33 @@ impl Backend {
 }
 
 impl StorageBackend for Backend {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.file.lock().unwrap().live.len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let images = self.file.lock().unwrap();
         let start = usize::try_from(offset).unwrap();
-        let bytes = images.live.get(start..start + out.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
+        let bytes =
+            images.live.get(start..start + out.len()).ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
         out.copy_from_slice(bytes);
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.count_down()?;
         self.file.lock().unwrap().live.resize(usize::try_from(len).unwrap(), 0);
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.count_down()?;
         let mut images = self.file.lock().unwrap();
         images.durable = images.live.clone();
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.count_down()?;
         let start = usize::try_from(offset).unwrap();
         self.file.lock().unwrap().live[start..start + data.len()].copy_from_slice(data);

@@ -52,10 +52,10 @@ fn hsm1_rejects_user_251_in_the_dry_run_and_keeps_its_type() {
     ));
     assert_eq!(world.hsm.zeroized(&[], 0).0.cluster_type(), ClusterType::Hsm1);
 
-    let snapshot = postcard::to_stdvec(&world.hsm.snapshot()).unwrap();
+    let snapshot = postcard::to_vec(&world.hsm.snapshot()).unwrap();
     assert_eq!(Hsm::from_snapshot(&snapshot).unwrap().cluster_type(), ClusterType::Hsm1);
     // Format 4, then no templates and no versions of certificates; format 7 adds the type and no unmodifiable keys.
-    let format_4 = &[postcard::to_stdvec(&world.hsm).unwrap(), vec![0; 5]].concat()[..];
+    let format_4 = &[postcard::to_vec(&world.hsm).unwrap(), vec![0; 5]].concat()[..];
     for (format, rest, expected) in
         [(6, &[0, 0][..], ClusterType::Unrestricted), (7, &[0, 0, 1, 0], ClusterType::Hsm1)]
     {

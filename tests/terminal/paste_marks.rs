@@ -36,7 +36,7 @@ fn a_script_in_a_shell_runs_whole_between_the_two_sequences() {
             session.wait_for(MARKS_OFF);
             session.wait_for_end();
             let all = session.everything();
-            let between = all.strip_prefix(MARKS_ON).and_then(|rest| rest.strip_suffix(MARKS_OFF));
+            let between = all.strip_circumfix(MARKS_ON, MARKS_OFF);
             assert!(
                 between.is_some_and(|text| text.contains("app_user") && !text.contains('\x1b')),
                 "{all:?}"

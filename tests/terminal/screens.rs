@@ -44,8 +44,7 @@ fn screens_of(page: &str) -> Vec<Screen<'_>> {
             match screens.last_mut() {
                 Some(screen) if before.starts_with("    ") => screen.rows.extend([vec![""], rows].concat()),
                 _ => {
-                    let paste =
-                        before.strip_prefix("<!-- paste: ").and_then(|rest| rest.strip_suffix(" -->"));
+                    let paste = before.strip_circumfix("<!-- paste: ", " -->");
                     screens.push(Screen { rows, paste });
                 }
             }

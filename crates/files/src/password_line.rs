@@ -72,8 +72,8 @@ fn next_line(mut file: File) -> Result<Zeroizing<String>, AccessError> {
     }
     line.push_str(&decoder.finish(&[]));
 
-    let line = valid_line(line.strip_suffix('\n').unwrap_or(&line))?;
-    let line = line.strip_suffix('\r').unwrap_or(line);
+    let line = valid_line(line.trim_suffix('\n'))?;
+    let line = line.trim_suffix('\r');
     if line.is_empty() {
         return Err(AccessError::Empty);
     }

@@ -7,7 +7,7 @@
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
 
-use postcard::experimental::serialized_size;
+use postcard::serialized_size;
 
 use super::hash::sha256;
 use super::{
@@ -133,8 +133,7 @@ impl CachedFingerprints {
         let value = short_hash(buffer);
         fill(buffer, &[b"attributes", fingerprint]);
         // Encoding these types cannot fail.
-        *buffer = postcard::to_extend(&key.attributes, std::mem::take(buffer)).unwrap_or_default();
-        *buffer = postcard::to_extend(&key.properties, std::mem::take(buffer)).unwrap_or_default();
+        postcard::to_extend(&(&key.attributes, &key.properties), buffer).unwrap_or_default();
         let rights = hsm.records.of(handle).into_iter().flat_map(Record::known_rights);
         // A share has its user's name once more, with the stamp of the user's creation.
         let size = |name: &str| name.len().saturating_mul(2).saturating_add(SHARE_OVERHEAD);

@@ -12,6 +12,8 @@ pub(super) fn sha256(bytes: &[u8]) -> [u8; 32] {
 pub(super) fn sha256_of<T: Serialize>(value: &T) -> Option<[u8; 32]> {
     // Allocate the exact size. A vector that grows is copied, and the programs' allocator then has to zero the old
     // buffer.
-    let size = postcard::experimental::serialized_size(value).ok()?;
-    postcard::to_extend(value, Vec::with_capacity(size)).ok().map(|bytes| sha256(&bytes))
+    let size = postcard::serialized_size(value).ok()?;
+    let mut bytes = Vec::with_capacity(size);
+    postcard::to_extend(value, &mut bytes).ok()?;
+    Some(sha256(&bytes))
 }

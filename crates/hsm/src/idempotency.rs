@@ -98,8 +98,8 @@ impl RequestHash {
     /// Hashes a request. Returns `None` if the request cannot be encoded, so that it matches no cached request.
     fn of(request: &Request) -> Option<Self> {
         let encoded = match request.password() {
-            Some(_) => postcard::to_stdvec(&(request.name(), request.subject())),
-            None => postcard::to_stdvec(request),
+            Some(_) => postcard::to_vec(&(request.name(), request.subject())),
+            None => postcard::to_vec(request),
         };
         encoded.ok().map(|encoded| Self(sha256(&encoded)))
     }

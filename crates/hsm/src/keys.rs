@@ -465,7 +465,7 @@ mod tests {
             }
         }
 
-        let stored: Keys = postcard::from_bytes(&postcard::to_stdvec(&keys).unwrap()).unwrap();
+        let stored: Keys = postcard::from_bytes(&postcard::to_vec(&keys).unwrap()).unwrap();
         keys.end_session(None);
         assert!(stored == keys && keys.len() > 9);
     }

@@ -21,7 +21,7 @@ impl Decide for ProveDeletions {
         for key in &self.keys {
             let tombstone = context.hsm.records.get(*key).and_then(|record| record.proof_of_deletion());
             // The request that has the proof names each key once more.
-            let size = postcard::experimental::serialized_size(&(key, key, &tombstone)).unwrap_or_default();
+            let size = postcard::serialized_size(&(key, key, &tombstone)).unwrap_or_default();
             bytes = bytes.saturating_add(size);
             if bytes > MAX_BATCH_BYTES && count > 0 {
                 break;

@@ -25,8 +25,7 @@ impl Decide for RecallPast {
             && let Some(key) = keys.next()
         {
             if let Some(of_key) = context.past_of_key(key) {
-                bytes = bytes
-                    .saturating_add(postcard::experimental::serialized_size(&of_key).unwrap_or_default());
+                bytes = bytes.saturating_add(postcard::serialized_size(&of_key).unwrap_or_default());
                 past.keys.insert(key, of_key);
             }
         }

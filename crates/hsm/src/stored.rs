@@ -13,7 +13,6 @@
 //! | `protocol` | `operation.rs` and `refusal.rs`, whose order is stored; `key_properties.rs`, `migrated.rs` |
 
 use imbl::OrdMap;
-use postcard::take_from_bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -115,6 +114,5 @@ impl Hsm {
 /// Decodes a value, and fails unless it consumes all bytes. This tells apart two layouts that have the same format
 /// number, because decoding with the wrong layout ends too early or too late.
 pub(crate) fn decode_exact<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    let (value, rest) = take_from_bytes(bytes).ok()?;
-    rest.is_empty().then_some(value)
+    postcard::from_bytes_exact(bytes).ok()
 }

@@ -50,13 +50,12 @@ impl Statement {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         // Postcard fails only on a sequence of unknown length, and a statement has none.
-        [MAGIC, &postcard::to_stdvec(self).unwrap_or_default()].concat()
+        [MAGIC, &postcard::to_vec(self).unwrap_or_default()].concat()
     }
 
     /// Decodes the output of [`encode`](Self::encode). Returns `None` for anything else.
     #[must_use]
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let (statement, rest) = postcard::take_from_bytes::<Self>(bytes.strip_prefix(MAGIC)?).ok()?;
-        rest.is_empty().then_some(statement)
+        postcard::from_bytes_exact(bytes.strip_prefix(MAGIC)?).ok()
     }
 }

@@ -31,8 +31,8 @@ mod tests {
     #[test]
     fn the_encoding_equals_that_of_a_sequence() {
         let object = MaskedObject((0..=255).collect());
-        let encoded = postcard::to_stdvec(&object).unwrap();
-        assert_eq!(encoded, postcard::to_stdvec(&object.0).unwrap());
+        let encoded = postcard::to_vec(&object).unwrap();
+        assert_eq!(encoded, postcard::to_vec(&object.0).unwrap());
         assert_eq!(postcard::from_bytes::<MaskedObject>(&encoded).unwrap(), object);
         let json = serde_json::to_string(&object).unwrap();
         assert_eq!(serde_json::from_str::<MaskedObject>(&json).unwrap(), object);

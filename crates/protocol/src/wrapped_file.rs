@@ -68,7 +68,7 @@ impl WrappedFile {
     /// is never that long.
     pub fn encode(&self) -> Result<Vec<u8>, WrappedFileError> {
         let header = self.header.without_additional_data();
-        let header = postcard::to_stdvec(&header).map_err(|_| WrappedFileError::Damaged)?;
+        let header = postcard::to_vec(&header).map_err(|_| WrappedFileError::Damaged)?;
         let length = u16::try_from(header.len()).map_err(|_| WrappedFileError::Damaged)?;
         Ok([MAGIC.as_slice(), &[VERSION], &length.to_be_bytes(), &header, &self.wrapped].concat())
     }
@@ -88,8 +88,8 @@ impl WrappedFile {
         let length = usize::from(u16::from_be_bytes(*length));
         let (header, wrapped) = rest.split_at_checked(length).ok_or(WrappedFileError::Damaged)?;
         // As in the output of `encode`, the header must have no bytes left over, and no additional data of AES-GCM.
-        match postcard::take_from_bytes::<Header>(header) {
-            Ok((header, [])) if header == header.without_additional_data() => {
+        match postcard::from_bytes_exact::<Header>(header) {
+            Ok(header) if header == header.without_additional_data() => {
                 Ok(Self { header, wrapped: wrapped.to_vec() })
             }
             Ok(_) | Err(_) => Err(WrappedFileError::Damaged),

@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn invalid_tag_lengths_are_rejected() {
-        let bytes = postcard::to_stdvec(&WrapMechanism::AesGcm(super::Gcm::default())).unwrap();
+        let bytes = postcard::to_vec(&WrapMechanism::AesGcm(super::Gcm::default())).unwrap();
         assert_eq!(bytes, [5, 0, 16]);
         for length in 0..=u8::MAX {
             let read = postcard::from_bytes::<WrapMechanism>(&[5, 0, length]);

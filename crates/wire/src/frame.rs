@@ -160,7 +160,7 @@ impl<B: AsMut<[u8]>> PartialBuffer<B> {
 /// Returns [`MessageError`] if postcard cannot encode the type, which never happens for this protocol's messages.
 pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, MessageError> {
     // Allocate the exact size: a growing vector would leave copies in freed memory.
-    let length = postcard::experimental::serialized_size(message).map_err(|_| MessageError)?;
+    let length = postcard::serialized_size(message).map_err(|_| MessageError)?;
     let mut bytes = WipedBytes::from(vec![0; length]);
     postcard::to_slice(message, bytes.as_mut()).map_err(|_| MessageError)?;
     Ok(Bytes::from_owner(bytes))
@@ -172,10 +172,7 @@ pub fn encode<T: Serialize>(message: &T) -> Result<Bytes, MessageError> {
 ///
 /// Returns [`MessageError`] if the frame is anything else.
 pub fn decode<T: DeserializeOwned>(frame: &[u8]) -> Result<T, MessageError> {
-    match postcard::take_from_bytes(frame) {
-        Ok((message, [])) => Ok(message),
-        Ok(_) | Err(_) => Err(MessageError),
-    }
+    postcard::from_bytes_exact(frame).map_err(|_| MessageError)
 }
 
 /// Appends a call's preconditions, its [`Terms`], to the encoded call. The default terms are not sent.

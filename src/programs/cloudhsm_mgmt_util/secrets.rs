@@ -29,7 +29,7 @@ pub(super) fn command_value<'w>(previous: &str, word: &'w str) -> Option<&'w str
     if previous == "--command" || after_short_option(previous) == Some("") {
         return Some(word);
     }
-    let attached = after_short_option(word).map(|value| value.strip_prefix('=').unwrap_or(value));
+    let attached = after_short_option(word).map(|value| value.trim_prefix('='));
     attached.or(word.strip_prefix("--command=")).filter(|value| !value.is_empty())
 }
 

@@ -29,5 +29,5 @@ pub(super) fn name_to_complete(full_name: &str, typed: &str) -> String {
 /// Returns a name in lower case, and without its prefix if it has one.
 fn short_name(name: &str) -> String {
     let name = name.to_ascii_lowercase();
-    name.strip_prefix(PREFIX).unwrap_or(&name).to_owned()
+    name.trim_prefix(PREFIX).to_owned()
 }

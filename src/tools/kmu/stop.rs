@@ -48,7 +48,7 @@ impl Stop {
             Self::Reported { reason, .. } => Some(reason),
             Self::Failed(message) => {
                 let line = message.lines().map(str::trim).find(|line| !line.is_empty())?;
-                Some(line.strip_prefix("Error: ").unwrap_or(line))
+                Some(line.trim_prefix("Error: "))
             }
             Self::NoAnswer | Self::Quit => None,
         }

@@ -55,7 +55,7 @@ pub(super) async fn ids_of(
 
 /// Returns the ID of a CU. `users` has the users of all HSMs.
 fn id_of_name(users: &[UserRow], word: &str) -> Result<UserId, String> {
-    let name = word.strip_suffix("(CU)").unwrap_or(word);
+    let name = word.trim_suffix("(CU)");
     let named =
         users.iter().filter(|user| user.user_type == UserType::Cu && user.name.eq_ignore_ascii_case(name));
     match Vec::from_iter(BTreeSet::from_iter(named.map(|user| user.id)))[..] {

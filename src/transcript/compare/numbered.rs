@@ -70,10 +70,10 @@ pub(super) fn has_form_of(kind: &str, value: &str) -> bool {
     let is_hexadecimal = |text: &str| !text.is_empty() && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     // A value may begin with `0x` or `sha256:`, because an author may write `[=kcv-1]` in place of `0x[=kcv-1]`.
     match form {
-        Alphabet::Hexadecimal => is_hexadecimal(value.strip_prefix("0x").unwrap_or(value)),
+        Alphabet::Hexadecimal => is_hexadecimal(value.trim_prefix("0x")),
         Alphabet::Bytes => value.split(' ').all(is_hexadecimal),
         Alphabet::Encoded(shortest) => {
-            value.len() >= shortest && value.strip_prefix("sha256:").unwrap_or(value).chars().all(is_encoded)
+            value.len() >= shortest && value.trim_prefix("sha256:").chars().all(is_encoded)
         }
     }
 }

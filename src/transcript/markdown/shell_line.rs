@@ -217,7 +217,7 @@ pub(super) fn is_subcommand(word: &str) -> bool {
 /// `.\cloudhsm-cli.exe`.
 pub(super) fn tool_of_program(word: &str) -> Option<Tool> {
     let name = word.trim_matches(['"', '\'']).rsplit('\\').next()?;
-    Tool::named(name.strip_suffix(".exe").unwrap_or(name))
+    Tool::named(name.trim_suffix(".exe"))
 }
 
 /// Splits `NAME=VALUE`, and removes the value's quotation marks.
@@ -258,7 +258,7 @@ pub(super) fn before_operator(line: &str) -> &str {
     };
     let before = line.get(..end).unwrap_or_default();
     // The `2` of `2>` belongs to the redirection.
-    before.strip_suffix(" 2").unwrap_or(before)
+    before.trim_suffix(" 2")
 }
 
 /// Returns whether a tool reads from a pipe. Accepts `cat script | key_mgmt_util | tee log`; rejects

@@ -48,7 +48,7 @@ impl Layout {
         let line = |line: &str| {
             let ending = ["\r\n", "\n", "\r"].into_iter().find(|end| line.ends_with(end)).unwrap_or_default();
             Line {
-                saved: line.strip_suffix(ending).unwrap_or(line).to_owned(),
+                saved: line.trim_suffix(ending).to_owned(),
                 ending,
                 parsed: ParsedLine::new(LineKind::Blank, ""),
                 role: Role::Prose,

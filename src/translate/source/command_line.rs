@@ -24,7 +24,7 @@ pub(super) fn session_started_by(line: &str, later_lines: &[&str]) -> Option<Ses
     for next in later_lines.iter().take(MAX_CONTINUATIONS) {
         let Some(start) = after_program.strip_suffix('\\') else { break };
         // The shell prompts for a further line with `> `.
-        after_program = format!("{start} {}", next.strip_prefix("> ").unwrap_or(next).trim());
+        after_program = format!("{start} {}", next.trim_prefix("> ").trim());
     }
     Some(session_with(tool, &without_redirections(&words_of_command(&after_program))))
 }

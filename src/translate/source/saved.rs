@@ -105,7 +105,7 @@ impl OutputReader {
     /// whether it reports success or failure.
     fn read(&mut self, tool: Tool, command: &mut Command, line: &str) {
         if let Some((prompt, typed)) = answer(line).or_else(|| answer(line.trim_start())) {
-            let typed = typed.strip_prefix(' ').unwrap_or(typed);
+            let typed = typed.trim_prefix(' ');
             if !is_password_prompt(prompt) && tool == Tool::Cmu {
                 command.answers.push(typed.trim().to_owned());
             } else if !typed.is_empty() {

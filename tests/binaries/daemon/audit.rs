@@ -36,7 +36,7 @@ fn exports_chain_with_each_other_and_with_the_remaining_log() {
         let daemon = cluster.run();
         log_in(&cluster);
         // The HSM is stopped in every other round.
-        let _running = Some(daemon).filter(|_| number % 2 == 0);
+        let _running = (number % 2 == 0).then_some(daemon);
         audit(&["export", utf8(&hsm), utf8(&piece(number))]).with_code(0);
         let before = numbers(&audit(&[utf8(&hsm)]).with_code(0).stdout);
         assert_eq!(before[0], next);

@@ -167,7 +167,7 @@ impl Records {
         self.forget(key);
         if !record.exists() {
             // Encoding these types cannot fail.
-            self.unsettled.insert(key, Tombstone(postcard::to_stdvec(&record).unwrap_or_default().into()));
+            self.unsettled.insert(key, Tombstone(postcard::to_vec(&record).unwrap_or_default().into()));
             return;
         }
         for name in record.known_rights().filter_map(Right::user) {

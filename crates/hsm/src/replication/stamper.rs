@@ -25,7 +25,7 @@ impl Stamper {
     pub(crate) fn fresh(&self, now: u64, seen: u64) -> Dot {
         let after = |last: u64| now.max(last.max(seen).saturating_add(1));
         let (Ok(last) | Err(last)) =
-            self.last.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(after(last)));
+            self.last.try_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(after(last)));
         Dot { stamp: after(last), actor: self.actor }
     }
 }

@@ -129,7 +129,7 @@ fn parse_kind(words: &[&str]) -> Option<FaultKind> {
 /// Parses a duration such as `+10` `minutes`.
 fn duration(amount: &str, unit: &str) -> Option<Duration> {
     let amount: u64 = amount.strip_prefix('+')?.parse().ok()?;
-    let seconds = match unit.strip_suffix('s').unwrap_or(unit) {
+    let seconds = match unit.trim_suffix('s') {
         "minute" => 60,
         "hour" => 60 * 60,
         "day" => 24 * 60 * 60,

@@ -149,8 +149,7 @@ fn within_limit(offers: impl Iterator<Item = OfferedKey<CopiedKey>>) -> Vec<Offe
     let mut bytes = 0_usize;
     let fits = |offer: &OfferedKey<CopiedKey>| {
         let fits = bytes < MAX_RECORD_BYTES;
-        bytes =
-            bytes.saturating_add(postcard::experimental::serialized_size(&offer.record).unwrap_or_default());
+        bytes = bytes.saturating_add(postcard::serialized_size(&offer.record).unwrap_or_default());
         fits
     };
     offers.take_while(fits).collect()

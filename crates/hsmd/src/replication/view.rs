@@ -116,6 +116,6 @@ fn into_buckets<T>(items: impl Iterator<Item = T>, bucket_of: impl Fn(&T) -> usi
 fn digest(value: &impl Serialize) -> Digest {
     let mut hash = Context::new(&SHA256);
     // These types can always be encoded.
-    hash.update(&postcard::to_stdvec(value).unwrap_or_default());
+    hash.update(&postcard::to_vec(value).unwrap_or_default());
     Digest(<[u8; 32]>::try_from(hash.finish().as_ref()).unwrap_or_default())
 }

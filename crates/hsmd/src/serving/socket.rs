@@ -142,7 +142,7 @@ where
 
 /// Encodes a response.
 pub fn encode(response: &impl Serialize) -> Option<Zeroizing<Vec<u8>>> {
-    postcard::to_stdvec(response).ok().map(Zeroizing::new)
+    postcard::to_vec(response).ok().map(Zeroizing::new)
 }
 
 impl Drop for Socket {
@@ -179,10 +179,7 @@ pub fn request<T: DeserializeOwned>(
         io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => version_mismatch(),
         _ => error,
     })?;
-    match postcard::take_from_bytes(&bytes) {
-        Ok((response, [])) => Ok(Some(response)),
-        Ok(_) | Err(_) => Err(version_mismatch()),
-    }
+    postcard::from_bytes_exact(&bytes).map(Some).map_err(|_| version_mismatch())
 }
 
 /// Returns the error for a server of another release, which is common after an upgrade without a restart. That
@@ -241,7 +238,7 @@ fn exchange(
 ) -> io::Result<Zeroizing<Vec<u8>>> {
     stream.set_read_timeout(Some(timeout))?;
     stream.set_write_timeout(Some(timeout))?;
-    let request = postcard::to_stdvec(request).map_err(|_| io::ErrorKind::InvalidInput)?;
+    let request = postcard::to_vec(request).map_err(|_| io::ErrorKind::InvalidInput)?;
     stream.write_all(&request)?;
     stream.shutdown(Shutdown::Write)?;
     let mut bytes = Zeroizing::new(Vec::new());

@@ -171,8 +171,9 @@ impl Vault {
         };
         let header = [MAGIC.as_slice(), &self.family_id].concat();
         // Allocate the exact size. A vector that grows is copied, and its old buffer would then have to be wiped.
-        let size = postcard::experimental::serialized_size(&copied).map_err(|_| CryptoError)?;
-        let plaintext = postcard::to_extend(&copied, Vec::with_capacity(size)).map_err(|_| CryptoError)?;
+        let size = postcard::serialized_size(&copied).map_err(|_| CryptoError)?;
+        let mut plaintext = Vec::with_capacity(size);
+        postcard::to_extend(&copied, &mut plaintext).map_err(|_| CryptoError)?;
         let sealed = seal(&self.masking, &header, &Zeroizing::new(plaintext))?;
         Ok([header, sealed].concat())
     }

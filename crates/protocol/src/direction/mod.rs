@@ -92,7 +92,7 @@ impl Planned {
     /// Returns the number of bytes that the terms take in a request.
     #[must_use]
     pub fn size(&self) -> usize {
-        postcard::experimental::serialized_size(self).unwrap_or_default()
+        postcard::serialized_size(self).unwrap_or_default()
     }
 }
 

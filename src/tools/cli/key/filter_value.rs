@@ -25,7 +25,7 @@ pub(super) fn has_value(view: &Value, name: &str, value: &str) -> bool {
 /// Returns a note if the form of a condition's value explains why no key has matched.
 pub(super) fn mismatch_note(name: &str, value: &str) -> Option<String> {
     // An ID of `key_mgmt_util` can be any text, so no ID is impossible. But `01ab` was probably meant as `0x01ab`.
-    let digits = value.strip_prefix("0x").unwrap_or(value);
+    let digits = value.trim_prefix("0x");
     let looks_like_hex = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
     if name == "id" && looks_like_hex && hex::parse_prefixed_bytes(value).is_none() {
         return Some(format!("note: attr.id={value} was compared as text; for bytes, write {HEX_FORM}"));

@@ -124,7 +124,7 @@ impl Action for FindKey {
 fn read_modulus(path: &Path) -> Option<Vec<u8>> {
     let text = files::read_text_or_pipe(path, MAX_MODULUS).ok()?;
     let digits = text.trim();
-    decode_hex(digits.strip_prefix("Modulus=").unwrap_or(digits))
+    decode_hex(digits.trim_prefix("Modulus="))
 }
 
 /// The maximum size of a modulus file, in bytes.

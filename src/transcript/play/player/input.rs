@@ -66,7 +66,7 @@ impl<S: Stage> Player<S> {
                 // the state was erased. They must not follow the backslash that continues a command.
                 let typed =
                     if self.kind(at + 1) == LineKind::Continuation { typed.trim_end() } else { typed };
-                return Some((at, prompt, typed.strip_prefix(' ').unwrap_or(typed).to_owned()));
+                return Some((at, prompt, typed.trim_prefix(' ').to_owned()));
             }
         }
         None

@@ -72,7 +72,7 @@ fn sample<'a>(line: &'a str, family: &Family<'_>) -> (&'a str, u64) {
     let mut names = BTreeSet::new();
     for label in labels.strip_suffix('}').expect(line).split(',') {
         let (name, value) = label.split_once('=').expect(line);
-        let value = value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).expect(line);
+        let value = value.strip_circumfix('"', '"').expect(line);
         assert!(is_name(name) && names.insert(name), "{line}");
         assert!(value.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte)), "{line}");
     }

@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use postcard::take_from_bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -74,8 +73,7 @@ pub(super) fn decode(plaintext: &[u8]) -> Option<Backup> {
 fn read<H: DeserializeOwned + Into<Hsm>, S: DeserializeOwned + Serialize>(
     plaintext: &[u8],
 ) -> Option<Backup> {
-    let (content, []) = take_from_bytes::<Content<H, S>>(plaintext).ok()? else { return None };
-    let Content { hsm, settings, files, master } = content;
+    let Content::<H, S> { hsm, settings, files, master } = postcard::from_bytes_exact(plaintext).ok()?;
     // Convert through JSON, so that settings added since get their defaults.
     let settings = serde_json::from_value(serde_json::to_value(settings).ok()?).ok()?;
     Some(Backup { hsm: hsm.into().migrated(), settings, files, made: None, master })

@@ -268,7 +268,7 @@ impl Backup {
             files: files.clone(),
             master: master.clone(),
         };
-        postcard::to_stdvec(&(content, made.map(OffsetDateTime::unix_timestamp))).map(Zeroizing::new).ok()
+        postcard::to_vec(&(content, made.map(OffsetDateTime::unix_timestamp))).map(Zeroizing::new).ok()
     }
 
     fn decode(plaintext: &[u8]) -> Option<Self> {

@@ -4,11 +4,11 @@
 //! *segment* is a run of records that was exported to a file. *Pruning* deletes the oldest records once they are in a
 //! segment, and keeps only the head of the last deleted record, so that the remaining chain can still be verified.
 
-use redb::{TableDefinition, WriteTransaction};
+use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::tables::{AUDIT, Row, Table, encode, insert, read_table};
+use super::tables::{AUDIT, Encoded, Row, Table, encode, insert, read_table};
 use super::{Store, StoreError, failed};
 use hsm::audit::ShareRecord;
 use hsm::audit::{AuditHead, AuditRecord};
@@ -149,7 +149,7 @@ pub(super) fn add_rows(rows: &mut Vec<Row>, events: &[Event]) -> Result<(), Stor
 }
 
 /// Returns the sequence number and encoding of an audit record, or `None` for any other event.
-fn encoded(event: &Event) -> Option<(u64, postcard::Result<Vec<u8>>)> {
+fn encoded(event: &Event) -> Option<(u64, Encoded)> {
     if let Event::Recorded(record) = event {
         return Some((record.sequence, encode(PLAIN, record)));
     }

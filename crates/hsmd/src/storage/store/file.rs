@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 use super::name::StoreName;
 use crate::storage::disk;
@@ -129,31 +129,31 @@ impl StoreFile {
 }
 
 impl StorageBackend for StoreFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.0.file.metadata()?.len())
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         drop(self.unless_overwritten()?);
-        self.0.file.read_exact_at(out, offset)
+        Ok(self.0.file.read_exact_at(out, offset)?)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
-        self.change(|file| file.set_len(length), |outline| outline.length = length)
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
+        Ok(self.change(|file| file.set_len(length), |outline| outline.length = length)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        if self.is_watched() { self.0.file.sync_data() } else { Ok(()) }
+    fn sync_data(&self) -> Result<(), BackendError> {
+        if self.is_watched() { Ok(self.0.file.sync_data()?) } else { Ok(()) }
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.change(|file| file.write_all_at(data, offset), |outline| outline.write(offset, data))
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.change(|file| file.write_all_at(data, offset), |outline| outline.write(offset, data))?)
     }
 
     /// Dropping the file would not release the lock while a copy of its descriptor is open. The engine keeps the file
     /// to reopen it, and a child process has a copy between `fork` and `exec`.
-    fn close(&self) -> io::Result<()> {
-        self.0.file.unlock()
+    fn close(&self) -> Result<(), BackendError> {
+        Ok(self.0.file.unlock()?)
     }
 }
 
@@ -186,8 +186,7 @@ mod tests {
         let (store, path, _directory) = open_store();
         let open = || File::options().read(true).write(true).open(&path).unwrap();
 
-        let has_range_lock =
-            FileBackend::new(open()).unwrap().query_lock_range(Unbounded, Unbounded).unwrap();
+        let has_range_lock = FileBackend::new(open()).query_lock_range(Unbounded, Unbounded).unwrap();
         assert!(!has_range_lock);
         assert!(open().try_lock_shared().is_err());
 

@@ -35,7 +35,8 @@ pub(super) fn prefer_newest_commit(storage: &impl StorageBackend) -> io::Result<
     };
     let is_other_newer = if flags & SECOND_SLOT_IS_CURRENT == 0 { second > first } else { first > second };
     if is_other_newer && flags & TWO_PHASE != 0 {
-        storage.write(FLAGS_OFFSET, &[flags & !TWO_PHASE]).map(|()| true)
+        storage.write(FLAGS_OFFSET, &[flags & !TWO_PHASE])?;
+        Ok(true)
     } else {
         Ok(false)
     }

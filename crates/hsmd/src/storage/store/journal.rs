@@ -143,7 +143,7 @@ impl<'a> Record<'a> {
     /// record states, and the first must be a history row with valid events. The hash is not checked.
     fn rows(&self) -> Option<(Vec<Row>, &'a [u8])> {
         let (rows, after) = self.body.split_at_checked(self.length)?;
-        let (rows, []) = postcard::take_from_bytes::<Vec<Row>>(rows).ok()? else { return None };
+        let rows: Vec<Row> = postcard::from_bytes_exact(rows).ok()?;
         let first = rows.first().filter(|first| first.table == Table::History)?;
         Event::read_stored(&first.value).is_ok().then_some((rows, after))
     }

@@ -24,7 +24,7 @@ mod tables;
 
 use std::io;
 
-use redb::{Database, Durability, ReadTransaction, ReadableDatabase, WriteTransaction};
+use redb::{CompactionMode, Database, Durability, ReadTransaction, ReadableDatabase, WriteTransaction};
 
 use super::disk;
 use files::os_error_text;
@@ -166,7 +166,7 @@ impl Store {
 
     /// Shrinks the file if much of it is free.
     fn reclaim_space(&mut self) -> Result<(), StoreError> {
-        self.database.compact().map(drop).map_err(failed)
+        self.database.compact(CompactionMode::Balanced).map(drop).map_err(failed)
     }
 
     fn begin_read(&self) -> Result<ReadTransaction, StoreError> {

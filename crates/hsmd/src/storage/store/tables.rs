@@ -3,7 +3,10 @@
 //! Every table maps a number to a value. A value is a *format byte*, which says how to decode the rest, followed by
 //! postcard. The parent module describes what each table holds.
 
+use std::convert::Infallible;
+
 use bytes::Bytes;
+use postcard::SerializerError;
 use redb::{ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +16,9 @@ use hsm::{Hsm, SNAPSHOT};
 pub(super) const HISTORY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("history");
 pub(super) const SNAPSHOTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("snapshots");
 pub(super) const AUDIT: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("audit");
+
+/// A value with its format byte.
+pub(crate) type Encoded = Result<Vec<u8>, SerializerError<Infallible, Infallible>>;
 
 /// A row of the `history` or the `audit` table. Rows are deserialized only from an earlier release's journal.
 #[derive(Deserialize)]
@@ -54,7 +60,7 @@ pub(super) fn write_snapshot(
 }
 
 /// Encodes an HSM as a snapshot, including the format byte.
-pub(crate) fn snapshot(hsm: &Hsm) -> postcard::Result<Vec<u8>> {
+pub(crate) fn snapshot(hsm: &Hsm) -> Encoded {
     encode(SNAPSHOT, &hsm.snapshot())
 }
 
@@ -70,12 +76,13 @@ pub(super) fn insert<T: Serialize + ?Sized>(
     Ok(())
 }
 
-pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> postcard::Result<Vec<u8>> {
+pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> Encoded {
     // Allocate the exact size. A vector that grows is copied, and its old buffer would then have to be wiped.
-    let size = postcard::experimental::serialized_size(value)?;
+    let size = postcard::serialized_size(value)?;
     let mut bytes = Vec::with_capacity(size.saturating_add(1));
     bytes.push(format);
-    postcard::to_extend(value, bytes)
+    postcard::to_extend(value, &mut bytes)?;
+    Ok(bytes)
 }
 
 /// Opens a table for reading. Returns `None` if it was never written.
