@@ -3,7 +3,7 @@
 set -euo pipefail
 programs=$(dirname "$(command -v hsmd)")
 jar=$programs/cloudhsm-jce-$(hsmd --version | cut -d ' ' -f 2).jar
-inputs=("$PROJECT/java/build-jar" "$PROJECT/java/src/main" "$programs/deps/libcloudhsm_jce.so")
+inputs=("$PROJECT/java/build-jar" "$PROJECT/java/src/main" "$programs/libcloudhsm_jce.so")
 exec 9>"$jar.lock"
 flock 9
 if [ -e "$jar" ] && [ -z "$(find "${inputs[@]}" -newer "$jar")" ]; then

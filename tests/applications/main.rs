@@ -32,9 +32,9 @@ use testutils::process::Process;
 /// The PIN that applications log in with.
 const PIN: &str = "alice:crypto12";
 
-/// Returns the path of the library, which Cargo builds beside the test programs.
+/// Returns the path of the library under test.
 fn library() -> PathBuf {
-    env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so")
+    testutils::built::pkcs11_library()
 }
 
 /// Starts a cluster with the crypto users alice and bob.

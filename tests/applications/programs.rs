@@ -194,7 +194,7 @@ fn a_test_suite_gets_a_cluster_of_its_own() {
         echo "$CLOUDHSM_CONFIG_FILENAME"; exit 3"#;
     let library = library();
     let mut program = hsmd(&["exec", "--nodes", "2", "--", "sh", "-c", script, "sh", utf8(&library)]);
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+    let programs = testutils::built::directory();
     program.env("PATH", format!("{}:{}", utf8(programs), env::var("PATH").unwrap()));
     let output = run(&mut program, "").with_code(3);
     assert!(

@@ -1,7 +1,6 @@
 //! Shell scripts that use the programs as a user's test suite does.
 
 use std::env;
-use std::path::Path;
 
 use testutils::environment::clean_command;
 use testutils::process::{Exited, run};
@@ -22,7 +21,7 @@ pub(crate) fn exec(options: &str, script: &str) -> Exited {
 #[track_caller]
 fn run_script(wrapper: &str, script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+    let programs = testutils::built::directory();
     let prelude = r#"fails() { if "$@"; then return 1; fi; }; trap 'echo "failed: $BASH_COMMAND" >&2' ERR
         trap 'kill $(jobs -p) 2>/dev/null || :' EXIT"#;
     let mut bash = clean_command("bash");

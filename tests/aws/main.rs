@@ -15,7 +15,6 @@ mod service;
 
 use std::collections::BTreeSet;
 use std::env;
-use std::path::Path;
 
 use owner::Owner;
 use service::Service;
@@ -34,7 +33,7 @@ fn boto3_drives_every_operation() {
         .arg("tests/aws/boto.py")
         .env("AWS_ENDPOINT_URL_CLOUDHSM_V2", format!("http://{}", service.address))
         .env("ACCOUNT", account)
-        .env("PROGRAMS", Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap())
+        .env("PROGRAMS", testutils::built::directory())
         .env("HSM_PORT", port)
         .output()
         .unwrap();
@@ -71,7 +70,7 @@ fn the_guides_recovery_runs_with_the_aws_command_line() {
     // The script leaves the HSMs at their default addresses, of which this is the first.
     let _lease = lease_fixed_address("127.10.1.4:2225");
     let dir = tempfile::tempdir().unwrap();
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+    let programs = testutils::built::directory();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());
     let output = clean_command("examples/recovery/with-aws.sh")
         .arg(dir.path().join("recovery"))

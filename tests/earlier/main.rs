@@ -10,7 +10,6 @@ mod replication;
 mod trust;
 mod upgraded;
 
-use std::env;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -259,7 +258,7 @@ impl Fixture {
         let cluster = json!({ "hsm_ca_file": ca, "servers": [server], "options": options });
         let config = json!({ "clusters": [{ "type": "hsm1", "cluster": cluster }] });
         fs::write(self.path("pkcs11.cfg"), config.to_string()).unwrap();
-        let library = env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
+        let library = testutils::built::pkcs11_library();
         let mut tool = clean_command("pkcs11-tool");
         tool.args(["--module", utf8(&library), "--read-object", "--type", "cert", "--label", "kept"]);
         tool.env("CLOUDHSM_CONFIG_FILENAME", self.path("pkcs11.cfg")).arg("--output-file");

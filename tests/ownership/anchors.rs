@@ -157,7 +157,7 @@ fn the_pkcs11_library_signs_on_a_cluster_below_an_intermediate_ca() {
     fixture.write("data", "to be signed");
     let pkcs11_tool = |words: &str| {
         let mut command = clean_command("pkcs11-tool");
-        command.arg("--module").arg(env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so"));
+        command.arg("--module").arg(testutils::built::pkcs11_library());
         command.args(["--login", "--pin", "app:password1", "--id", "01"]).args(words.split(' '));
         command
             .env("CLOUDHSM_CONFIG_FILENAME", fixture.path("D/cloudhsm-pkcs11.cfg"))

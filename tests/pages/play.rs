@@ -9,6 +9,7 @@ use cloudhsm::internal::transcript::diff;
 use cloudhsm::internal::transcript::markdown::as_shown;
 use tempfile::TempDir;
 use testutils::background::BackgroundDaemons;
+use testutils::built;
 use testutils::environment::clean_command;
 use testutils::process::poll;
 use testutils::slot::{unused_net, unused_port};
@@ -30,7 +31,7 @@ pub(crate) const PROGRAMS: [&str; 7] = [
 
 /// Returns a command for one of [`PROGRAMS`].
 pub(crate) fn program(name: &str) -> Command {
-    clean_command(program_directory().join(name))
+    clean_command(built::directory().join(name))
 }
 
 /// AWS's configuration directory. Each page gets its own substitute.
@@ -105,7 +106,7 @@ impl Sandbox {
         let directory = tempfile::tempdir().unwrap();
         let target = directory.path().join(TARGET);
         fs::create_dir(&target).unwrap();
-        symlink(program_directory(), target.join("debug")).unwrap();
+        symlink(built::directory(), target.join("debug")).unwrap();
 
         let nets = std::array::from_fn(|_| unused_net().0);
         Self { home: directory.path().display().to_string(), directory, nets, service_port: unused_port() }
@@ -223,7 +224,7 @@ fn with_net(line: &str) -> String {
 
 /// Runs a script with the programs in the path, and returns what it prints.
 fn run(script: &str, root: &Path, target: &Path) -> String {
-    let path = format!("{}:{}", program_directory().display(), std::env::var("PATH").unwrap());
+    let path = format!("{}:{}", built::directory().display(), std::env::var("PATH").unwrap());
     // A leftover daemon would hold the output open and hang the test. `kill %1` needs job control.
     let script =
         format!("trap 'kill $(jobs -p) 2>/dev/null || true' EXIT\nbegan_in=$PWD\n{FUNCTIONS}{script}");
@@ -244,9 +245,5 @@ fn run(script: &str, root: &Path, target: &Path) -> String {
 
 /// Returns the path of the PKCS #11 library under test.
 fn library() -> String {
-    program_directory().join("deps/libcloudhsm_pkcs11.so").display().to_string()
-}
-
-fn program_directory() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap()
+    built::pkcs11_library().display().to_string()
 }

@@ -31,8 +31,8 @@ use super::script::Script;
 /// The setup script that is used without `--setup`.
 const DEFAULT_SETUP: &str = "createUser CU app password1";
 
-/// Where `cargo build`, the packages and `cargo test` put the libraries, relative to this program.
-const LIBRARY_DIRECTORIES: [&str; 3] = ["", "../lib", "deps"];
+/// Where `cargo build` and the packages put the libraries, relative to this program.
+const LIBRARY_DIRECTORIES: [&str; 2] = ["", "../lib"];
 
 /// The help text that lists the program's environment variables.
 pub(super) const VARIABLES: &str = "\
@@ -272,7 +272,7 @@ fn find_library_or_warn() -> Option<PathBuf> {
     let places = candidates(&name, LIBRARY_DIRECTORIES);
     let library = places.iter().find(|path| path.exists()).cloned();
     if library.is_none() {
-        let [beside_program, installed, _] = places.each_ref().map(|path| path.display());
+        let [beside_program, installed] = places.each_ref().map(|path| path.display());
         let effect = env::var("PKCS11_MODULE_PATH")
             .map_or_else(|_| "is not set".to_owned(), |other| format!("still names {other}"));
         report(&format!(

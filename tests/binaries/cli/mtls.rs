@@ -193,7 +193,7 @@ fn client_certificates_of_version_1_work_in_all_front_ends() {
     present("direct");
     fixture.expect_ok(ADMIN, &["cluster", "mtls", "register-trust-anchor", "--path", "ca.crt"]);
     fixture.expect_ok(ADMIN, &["cluster", "mtls", "set-enforcement", "--level", "cluster"]);
-    let library = std::env::current_exe().unwrap().with_file_name("libcloudhsm_pkcs11.so");
+    let library = testutils::built::pkcs11_library();
     for (name, is_accepted) in [("direct", true), ("chained", true), ("forged", false), ("rogue", false)] {
         present(name);
         let mut tool = clean_command("pkcs11-tool");

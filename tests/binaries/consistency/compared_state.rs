@@ -169,6 +169,6 @@ fn run_script(cluster_options: &[&str], script: &str) -> Exited {
     let programs = program_path("hsmd").with_file_name("");
     exec.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
     exec.env("KEYS", fs::canonicalize("tests/keys/version_1").unwrap());
-    exec.env("LIBRARY", programs.join("deps/libcloudhsm_pkcs11.so"));
+    exec.env("LIBRARY", testutils::built::pkcs11_library());
     run(exec.current_dir(&home), "")
 }

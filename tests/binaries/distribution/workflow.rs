@@ -261,8 +261,7 @@ impl Job {
         assert_eq!(fs::read_to_string(self.path("output")).unwrap(), format!("commit={commit}"));
         let cache = self.path("temp/cloudhsm/target/debug");
         fs::create_dir_all(&cache).unwrap();
-        // Unlike `cargo build`, `cargo test` leaves the library in deps.
-        let library = program_path("hsmd").with_file_name("deps/libcloudhsm_pkcs11.so");
+        let library = testutils::built::pkcs11_library();
         let programs = ["cloudhsm-cli", "cloudhsm_mgmt_util", "hsmd", "key_mgmt_util"].map(program_path);
         for file in programs.iter().chain([&library]) {
             symlink(file, cache.join(file.file_name().unwrap())).unwrap();

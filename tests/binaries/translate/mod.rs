@@ -11,7 +11,6 @@ mod status;
 mod targets;
 
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
@@ -63,7 +62,7 @@ impl Case {
     }
 
     fn run(&self, command: &mut Command) -> Exited {
-        let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+        let programs = testutils::built::directory();
         command.env("PATH", format!("{}:{}", programs.display(), env::var("PATH").unwrap()));
         run(command.current_dir(self.home.path()).envs(self.variables.iter().cloned()), "")
     }

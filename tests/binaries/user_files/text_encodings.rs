@@ -95,7 +95,7 @@ fn for_each_reader(test: impl Fn(&Reader, &str, &Path, &dyn Fn() -> Exited)) {
     let cluster = Cluster::activated(1);
     run(clean_command("cp").args(["-a", "hsm0", "copy"]).current_dir(cluster.path("")), "").with_code(0);
     let _daemon = cluster.run();
-    let programs = Path::new(env!("CARGO_BIN_EXE_hsmd")).parent().unwrap();
+    let programs = testutils::built::directory();
     let path = format!("{}:{}", utf8(programs), std::env::var("PATH").unwrap());
     for reader in &READERS {
         let content = match reader.kind {

@@ -84,6 +84,8 @@ pub fn restart_clean() {
 }
 
 pub(crate) fn clean_variables() -> impl Iterator<Item = (OsString, OsString)> {
+    // Any process may run `hsmd exec`, which looks for the libraries beside itself.
+    crate::built::directory();
     let inherited = env::vars_os().filter(|(name, _)| {
         name.to_str().is_some_and(|name| INHERITED.contains(&name) || name.starts_with("CARGO_BIN_EXE_"))
     });

@@ -55,6 +55,7 @@
 
 pub mod acceptor;
 pub mod background;
+pub mod built;
 pub mod bulk_keys;
 mod capture;
 pub mod close_relay;

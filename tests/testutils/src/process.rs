@@ -1,6 +1,5 @@
 //! Starts and drives the programs under test.
 
-use std::env;
 use std::fs;
 use std::io::Write;
 use std::os::fd::AsRawFd;
@@ -99,10 +98,7 @@ pub fn assert_installed(program: &str) {
 
 /// Returns the path of a program under test.
 pub fn program_path(name: &str) -> PathBuf {
-    // `env!` works only in the package that has the programs. Cargo sets the variable at run time too, but a test that
-    // is started by hand has only its own location, `target/PROFILE/deps`.
-    let beside_tests = || env::current_exe().unwrap().ancestors().nth(2).unwrap().join(name);
-    env::var_os(format!("CARGO_BIN_EXE_{name}")).map_or_else(beside_tests, PathBuf::from)
+    crate::built::directory().join(name)
 }
 
 pub fn utf8(path: &Path) -> &str {
