@@ -8,7 +8,7 @@ oldest_glibc=2.17
 build_portable() {
     local target=$1-unknown-linux-gnu
     # Zig is the C compiler and linker: it targets any glibc version and processor.
-    use_venv release cargo-zigbuild==0.24.1 ziglang==0.17.1
+    use_venv release cargo-zigbuild==0.25.1 ziglang==0.17.1
     # With CARGO_UNSTABLE_BUILD_STD, cargo builds the standard library itself.
     [ -d "$(rustc --print target-libdir --target "$target")" ] || [ -n "${CARGO_UNSTABLE_BUILD_STD:-}" ] ||
         rustup target add "$target"
