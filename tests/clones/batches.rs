@@ -1,5 +1,7 @@
 //! Batches that are longer than any other call.
 
+use std::assert_matches;
+
 use client::cluster::ServerError;
 use protocol::key::KeySpec;
 use protocol::masked::{ExtractKeys, InsertKeys, InsertOutcome, KeyCopy, OnConflict};
@@ -26,5 +28,5 @@ async fn a_long_batch_is_accepted_only_after_a_login() {
     assert!(rows == handles.into_iter().map(|handle| Ok(InsertOutcome::Created(handle))).collect::<Vec<_>>());
     console.log_out().await;
     let unread = console.send(1, InsertKeys { copies }).await;
-    assert!(matches!(unread, Err(ServerError::NoAnswer(_))), "the connection is closed");
+    assert_matches!(unread, Err(ServerError::NoAnswer(_)), "the connection is closed");
 }

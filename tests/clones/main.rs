@@ -12,6 +12,8 @@ mod operators;
 mod replication;
 mod wrapping;
 
+use std::assert_matches;
+
 use client::cluster::ServerError;
 use console::{AES, Console, secret};
 use protocol::Refusal;
@@ -86,15 +88,10 @@ async fn a_differing_copy_is_reported_and_replaced_only_on_request() {
     console.send(0, change).await.unwrap();
     let object = console.extract_user("bob", 0).await;
     let output = console.insert_user(&object, 1, OnConflict::Compare).await.unwrap();
-    assert!(
-        matches!(output, InsertOutcome::Differs(_, differences) if differences == [Difference::Password])
-    );
+    assert_matches!(output, InsertOutcome::Differs(_, differences) if differences == [Difference::Password]);
     let output = console.insert_user(&object, 1, OnConflict::Replace).await.unwrap();
-    assert!(matches!(output, InsertOutcome::Replaced(_)));
-    assert!(matches!(
-        console.insert_user(&object, 1, OnConflict::Compare).await,
-        Ok(InsertOutcome::Equal(_))
-    ));
+    assert_matches!(output, InsertOutcome::Replaced(_));
+    assert_matches!(console.insert_user(&object, 1, OnConflict::Compare).await, Ok(InsertOutcome::Equal(_)));
 }
 
 #[tokio::test(flavor = "multi_thread")]

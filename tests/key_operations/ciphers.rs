@@ -1,5 +1,7 @@
 //! Encryption and decryption.
 
+use std::assert_matches;
+
 use client::Error;
 use client::ops::{CipherAlgorithm, Direction, InputError, Padding};
 use protocol::key::{Hash, KeyClass, KeySpec, Lifetime};
@@ -48,7 +50,7 @@ fn each_algorithm_restores_the_plaintext_within_the_announced_lengths() {
     }
     let short_counter = CipherAlgorithm::AesCtr { counter: [0xff; 16], counter_bits: 8 };
     let overflow = client.encrypt(&aes, short_counter, &[0; 17]).err();
-    assert!(matches!(overflow, Some(Error::Input(InputError::CounterOverflow(_)))), "{overflow:?}");
+    assert_matches!(overflow, Some(Error::Input(InputError::CounterOverflow(_))));
 }
 
 /// The first encryption marks the key, so that it is not trusted by accident.

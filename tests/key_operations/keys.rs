@@ -1,5 +1,6 @@
 //! Import, export, the placement of session keys, and the uses that a key may have.
 
+use std::assert_matches;
 use std::sync::Barrier;
 use std::thread;
 
@@ -36,7 +37,7 @@ fn an_exported_key_is_imported_as_the_same_key() {
     let mut unextractable = new_key(KeyClass::Secret);
     unextractable.template.extractable = false;
     let refused = client.export_key(&client.generate_key(AES, unextractable).unwrap()).err();
-    assert!(matches!(refused, Some(Error::Refused(Refusal::KeyNotExtractable))), "{refused:?}");
+    assert_matches!(refused, Some(Error::Refused(Refusal::KeyNotExtractable)));
     // The transport key has ended with the login.
     client.close();
     client.log_in("alice", "crypto12").unwrap();
@@ -49,7 +50,7 @@ fn an_empty_password_ends_the_earlier_login_like_a_wrong_one() {
     for password in ["incorrect", ""] {
         let client = log_in(&cluster);
         let refused = client.log_in("alice", password);
-        assert!(matches!(refused, Err(Error::Refused(Refusal::LoginFailure))), "{refused:?}");
+        assert_matches!(refused, Err(Error::Refused(Refusal::LoginFailure)));
         assert!(!client.is_logged_in(), "{password:?}");
     }
 }

@@ -1,5 +1,7 @@
 //! Signatures and MACs.
 
+use std::assert_matches;
+
 use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 
@@ -79,7 +81,7 @@ fn check_round_trip(client: &Client, algorithm: SignatureAlgorithm, public: &Loa
     ];
     for (data, signature) in wrong {
         let result = verify(data, signature);
-        assert!(matches!(result, Err(Error::Refused(Refusal::BadSignature))), "{case}: {result:?}");
+        assert_matches!(result, Err(Error::Refused(Refusal::BadSignature)), "{case}: {result:?}");
     }
     if !matches!(algorithm, Mac(_)) {
         assert_eq!(public.signer(algorithm).err(), Some(InputError::NotPermitted(Usage::Sign)), "{case}");

@@ -4,6 +4,7 @@
 //! A step begins with the members that take it, as in `01 unshare 6 bob`. In `2 mirror 0`, member 2 is the destination,
 //! and member 0 the source. `sync`, `mirror` and `restore` send the requests that `syncHSM` sends with each option.
 
+use std::assert_matches;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -223,7 +224,7 @@ impl Family {
                 && !plan.is_needless
             {
                 let copied = self.copy_key(route, handle, Some(plan.planned));
-                assert!(matches!(copied, Ok(()) | Err(Refusal::MaskedOwnerMissing)), "{copied:?}");
+                assert_matches!(copied, Ok(()) | Err(Refusal::MaskedOwnerMissing));
             }
         }
         for name in USERS {

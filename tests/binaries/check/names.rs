@@ -1,5 +1,6 @@
 //! Numbered names differ from each other, and match only text of their kind's form.
 
+use std::assert_matches;
 use std::fs;
 
 use super::{Kept, check};
@@ -10,7 +11,7 @@ fn passes(expected: &str, content: &str) -> bool {
     let transcript =
         Kept::new(&format!("#! cluster 1\naws-cloudhsm>\n#! file {}\n{expected}\n", file.path()));
     let checked = check(&[transcript.path()]);
-    assert!(matches!(checked.code, Some(0 | 1)), "{}", checked.stderr);
+    assert_matches!(checked.code, Some(0 | 1), "{}", checked.stderr);
     checked.code == Some(0)
 }
 

@@ -2,6 +2,8 @@
 //!
 //! Servers 0 and 1 are a cluster, and servers 2 and 3 its clone. They do not replicate.
 
+use std::assert_matches;
+
 use protocol::masked::MAX_BATCH;
 use testutils::bulk_keys::generate_keys;
 use testutils::cluster::{CO_PASSWORD, Cluster};
@@ -134,11 +136,9 @@ fn a_rehearsal_reports_the_deletions_and_makes_none() {
     let rehearsed = run(console(&["--yes", "--rehearse"]).args(directories), &lines).with_code(0);
 
     let deletions = rehearsed.stderr.lines().filter(|line| line.contains("DELETE"));
-    assert!(
-        matches!(Vec::from_iter(deletions)[..], [user, key] if user.contains("bob") && key.contains("notes")),
+    assert_matches!(Vec::from_iter(deletions)[..], [user, key] if user.contains("bob") && key.contains("notes"),
         "{}",
-        rehearsed.stderr
-    );
+        rehearsed.stderr);
     assert_eq!(servers_with(&family, "notes"), [2, 3]);
 }
 

@@ -1,5 +1,7 @@
 //! A member that has missed a change of users is named, and is never the one that a backup or a clone copies.
 
+use std::assert_matches;
+
 use testutils::cluster::{Cluster, PASSWORD};
 use testutils::process::{Exited, console, hsmd, kmu, run, utf8};
 
@@ -30,7 +32,7 @@ fn status_and_start_name_the_member_and_their_repair_works() {
         let status = hsmd_on(&cluster, "status").with_code(0);
         let named: Vec<_> =
             status.stdout.lines().filter(|row| row.contains("missed a change of users")).collect();
-        assert!(matches!(named[..], [row] if row.starts_with("hsm0")), "{change}: {}", status.stdout);
+        assert_matches!(named[..], [row] if row.starts_with("hsm0"), "{change}: {}", status.stdout);
         assert!(status.stderr.contains(&format!("hsm0 has missed a change of {user}")), "{}", status.stderr);
         assert_eq!(hsmd_on(&cluster, "start").with_code(0).stderr, status.stderr);
 

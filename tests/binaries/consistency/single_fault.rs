@@ -4,6 +4,7 @@
 //! Every fault meets every request, each time on a copy of the same cluster. To bound the run time, the faulty server
 //! rotates.
 
+use std::assert_matches;
 use std::path::Path;
 use std::process::Command;
 use std::thread;
@@ -113,7 +114,7 @@ fn check(tool: fn(&[&str]) -> Command, arguments: &[&str], script: &str, promise
         let fault = format!("server {} {kind} after {request}", (request + turn) % SERVERS);
         let timeout = if kind == "stalls" { "2" } else { "60" };
         let (Exited { code, stdout, stderr, .. }, copy) = play(&["--fault", &fault, "--timeout", timeout]);
-        assert!(matches!(code, Some(0 | 1 | 3 | 4)), "{fault}: exit code {code:?}\n{stdout}{stderr}");
+        assert_matches!(code, Some(0 | 1 | 3 | 4), "{fault}: exit code {code:?}\n{stdout}{stderr}");
         let code = code.filter(|_| !stderr.contains("never fired"));
         if code == Some(0) {
             let found = state(copy.path());

@@ -1,5 +1,6 @@
 //! After a failed `server` or `exit` command, a piped script does not change servers that it has not meant.
 
+use std::assert_matches;
 use std::fs;
 
 use testutils::cluster::{Cluster, PASSWORD};
@@ -130,7 +131,7 @@ fn a_refused_change_consumes_its_answers() {
         let refused =
             pipe(&cluster, &[], &format!("server 7\n{change}\nloginHSM CU bob {PASSWORD}")).with_code(1);
         let failures: Vec<_> = refused.stderr.lines().filter(|line| line.starts_with("stdin:")).collect();
-        assert!(matches!(failures[..], [_, last] if last.ends_with(REFUSAL)), "{change}: {}", refused.stderr);
+        assert_matches!(failures[..], [_, last] if last.ends_with(REFUSAL), "{change}: {}", refused.stderr);
         assert_eq!(refused.stdout.matches("loginHSM success").count(), 4, "{}", refused.stdout);
     }
 }

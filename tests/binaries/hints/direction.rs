@@ -1,5 +1,6 @@
 //! Advice about a cluster and its clone keeps the direction that the operator has chosen, and never undoes a revocation.
 
+use std::assert_matches;
 use std::fs;
 
 use proptest::prelude::*;
@@ -33,7 +34,7 @@ fn follow_hints(family: &Family, source: usize, is_step: impl Fn(&str) -> bool) 
         }
         let played = family.play(&steps(hint).replace("-hpswd", PASSWORDS[0]));
         // `syncHSM` exits with 4 while a later hint is still to be followed.
-        assert!(matches!(played.code, Some(0 | 4)), "{advice}\n{}", played.stdout);
+        assert_matches!(played.code, Some(0 | 4), "{advice}\n{}", played.stdout);
     }
     !hints.is_empty()
 }
@@ -177,10 +178,8 @@ fn each_surplus_is_named_once_and_keys_come_before_their_owner() {
     cluster.write_servers(&servers);
     let advice = cluster.play(&format!("{login}compareHSM 0\n")).stderr;
     let named: Vec<_> = advice.lines().filter_map(|line| line.strip_prefix("Unlike server 0, ")).collect();
-    assert!(
-        matches!(named[..], [key, "servers 1,2 have User carol(CU)."] if key.starts_with("server 2 has Key ")),
-        "{advice}"
-    );
+    assert_matches!(named[..], [key, "servers 1,2 have User carol(CU)."] if key.starts_with("server 2 has Key "),
+        "{advice}");
     assert!(advice.contains("Keys must go before their owner"), "{advice}");
 }
 

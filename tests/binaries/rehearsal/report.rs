@@ -1,5 +1,7 @@
 //! What a rehearsal says that the real run would change.
 
+use std::assert_matches;
+
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
 use testutils::needs;
@@ -87,7 +89,7 @@ fn files_go_to_a_scratch_directory_but_fail_where_the_real_ones_would() {
 
     assert!(rehearsed.stderr.contains("2 of 6 commands failed, first at stdin:5"), "{}", rehearsed.stderr);
     let listed = changes(&rehearsed.stderr);
-    assert!(matches!(listed[2..], ["It would write these files:", file] if file.ends_with("/first.bin")));
+    assert_matches!(listed[2..], ["It would write these files:", file] if file.ends_with("/first.bin"));
     assert!(!cluster.path("../first.bin").exists());
     assert_eq!(feed(&cluster, "key_mgmt_util cluster", &script).stdout, rehearsed.stdout);
 }

@@ -282,6 +282,8 @@ unsafe fn slice_at<'call, T>(start: *const T, length: CK_ULONG) -> Result<&'call
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::{Error, Out, OutBuffer, PhantomData};
 
     #[test]
@@ -289,7 +291,7 @@ mod tests {
         let mut memory = [0_u8; 6];
         let mut buffer = OutBuffer { start: Out(memory.as_mut_ptr(), PhantomData), capacity: 4 };
         buffer.append(&[1, 2, 3]).unwrap();
-        assert!(matches!(buffer.append(&[4, 5]), Err(Error::TooShort(2))));
+        assert_matches!(buffer.append(&[4, 5]), Err(Error::TooShort(2)));
         assert_eq!(memory, [1, 2, 3, 0, 0, 0]);
     }
 }

@@ -106,6 +106,8 @@ fn lower_first(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::{DecodeError, decode};
@@ -168,7 +170,7 @@ mod tests {
         ];
         for (body, reason) in wrong {
             let error = decode::<CreateCluster>(&["HsmType", "SubnetIds"], &body).unwrap_err();
-            assert!(matches!(error, DecodeError::Type { .. }), "{error:?}");
+            assert_matches!(error, DecodeError::Type { .. });
             assert_eq!(error.to_string(), reason);
         }
     }
