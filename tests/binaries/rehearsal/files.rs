@@ -51,6 +51,21 @@ fn the_next_step_finds_each_file_and_afterwards_all_is_as_before() {
 }
 
 #[test]
+fn the_same_content_through_two_names_of_a_file_is_undone() {
+    let cluster = with_files();
+    write_script(
+        &cluster,
+        "for name in linked notes linked; do kmu wrapKey -k first -w old -out $name; done",
+    );
+    feed(&cluster, "ln notes linked", "").with_code(0);
+    let before = files_beside(&cluster);
+
+    let log = feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0).stderr;
+
+    assert_eq!(files_beside(&cluster), before, "{log}");
+}
+
+#[test]
 fn reports_and_copied_outputs_stay() {
     let cluster = with_files();
     let script = "echo 'aws-cloudhsm>quit' > quit.transcript

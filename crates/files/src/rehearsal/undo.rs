@@ -134,8 +134,11 @@ fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Resu
         // Loses nothing: a tool has created the file, which still has the tool's content.
         None if written.have_left(now) => fs::remove_file(path)?,
         Some(earlier) if written.have_left(now) => put_back(path, earlier)?,
-        // The write has failed, or the script has put the file back itself.
-        Some(earlier) if earlier.state.digest == now.digest => {}
+        // The write has failed, has changed nothing, or the script has put the file back itself. The step before this
+        // one knows the file by its time, too.
+        Some(earlier) if earlier.state.digest == now.digest => {
+            let _ = fs::File::open(path).and_then(|file| file.set_modified(earlier.state.modified));
+        }
         None | Some(_) => return Err(Obstacle::Changed),
     }
     // Loses nothing: the file has the content of this copy again.
