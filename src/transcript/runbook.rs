@@ -149,12 +149,20 @@ impl Runbook {
     fn rehearsal_start(&self) -> Option<usize> {
         match &self.page {
             Some(page) => page.rehearsal_start,
-            None => self
-                .layout
-                .lines
-                .iter()
-                .position(|line| markdown::starts_rehearsal(line.saved.trim_start_matches(['#', ' '])))
-                .map(|index| index + 1),
+            None => {
+                let mut number = 1;
+                for lines in self.layout.lines.split_inclusive(|line| !line.saved.trim_end().ends_with('\\'))
+                {
+                    let parts = lines.iter().map(|line| line.saved.trim_start_matches(['#', ' ']).trim_end());
+                    if markdown::starts_rehearsal(
+                        &Vec::from_iter(parts.map(|it| it.trim_suffix('\\'))).join(" "),
+                    ) {
+                        return Some(number);
+                    }
+                    number += lines.len();
+                }
+                None
+            }
         }
     }
 

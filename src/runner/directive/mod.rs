@@ -55,13 +55,15 @@ fn names_rehearsal(word: &str) -> bool {
 }
 
 /// Returns whether a text is meant as `options --rehearse`, although it lacks that keyword. Accepts `rehearse first`,
-/// `reherse`, `dry run` and `opts --rehearse`; rejects `rehearsed in May`.
+/// `reherse`, `dry run only` and `opts --rehearse`; rejects `rehearsed in May`.
 fn resembles_demand(text: &str) -> bool {
-    let words = Vec::from_iter(text.split_whitespace());
-    let is_near = |name: &str| strsim::damerau_levenshtein(&letters(text), &letters(name)) <= 1;
+    let words =
+        Vec::from_iter(text.split(|it: char| it.is_whitespace() || it == '=').filter(|it| !it.is_empty()));
+    let typed = letters(text);
+    let is_near = |name: &str| strsim::damerau_levenshtein(typed.trim_suffix("only"), &letters(name)) <= 1;
     words.first().is_some_and(|word| names_rehearsal(word))
-        || matches!(words[..], [_, option] if REHEARSE.contains(&option))
-        || (words.len() <= 2 && REHEARSE.into_iter().chain(["rehearsal"]).any(is_near))
+        || words.iter().any(|word| REHEARSE.contains(word))
+        || REHEARSE.into_iter().chain(["rehearsal"]).any(is_near)
 }
 
 fn letters(text: &str) -> String {
@@ -71,11 +73,14 @@ fn letters(text: &str) -> String {
 /// Returns the role of a directive that cannot be applied, or `None` if its text is invalid and reads like a comment.
 /// `server 1 is dwon` and `tool kmu` are meant as directives, whereas `server names follow` and `too slow` are not.
 pub(super) fn role_of(text: &str) -> Option<Role> {
+    let is_valid = Directive::parse(text).is_ok();
+    if !is_valid && resembles_demand(text) {
+        return Some(DEMAND.role);
+    }
     let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
     let form = FORMS.iter().find(|form| form.keyword() == keyword).or_else(|| resembled_form(text))?;
     let argument = rest.split_whitespace().next().unwrap_or_default();
-    let is_meant = Directive::parse(text).is_ok()
-        || resembles_demand(text)
+    let is_meant = is_valid
         || (form.role == Role::Session && keyword.eq_ignore_ascii_case(form.keyword()))
         || keyword.ends_with(|it: char| it.is_ascii_digit())
         || argument.starts_with(|it: char| it.is_ascii_digit() || it == '+' || it == '-')

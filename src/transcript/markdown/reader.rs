@@ -58,6 +58,8 @@ pub(super) struct Reader {
     pub(super) last_skipped: Option<usize>,
     /// The number of the line that has started a rehearsal, until `quit` or another start ends it.
     pub(super) open_rehearsal: Option<usize>,
+    /// The number of the line that has started a shell in a rehearsal, until that shell's `exit`.
+    pub(super) rehearsed_shell: Option<usize>,
     /// The index of the last line that has a directive in a comment.
     last_directive: Option<usize>,
     /// Whether any element of the page, above or below, has a command that is meant to run.
@@ -120,6 +122,7 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         last_command: None,
         last_skipped: None,
         open_rehearsal: None,
+        rehearsed_shell: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
         is_in_session: false,

@@ -14,6 +14,9 @@ use crate::transcript::line::{command, shell_command, tool_of};
 /// The subcommands that rehearse a file of their own, and no session that the page shows.
 const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
 
+/// The last word of a command that starts an interactive shell, as in `hsmd exec --rehearse prod -- bash`.
+const SHELLS: [&str; 5] = ["$SHELL", "bash", "fish", "sh", "zsh"];
+
 /// The characters besides whitespace that end a shell's word, or only quote it.
 const WORD_ENDS: [char; 9] = [';', '|', '&', '(', ')', '<', '>', '"', '\''];
 
@@ -40,8 +43,14 @@ impl Reader {
     fn follow_session(&mut self, line: &Joined) {
         if starts_rehearsal(&line.text) {
             self.open_rehearsal = Some(line.indices.start + 1);
-        } else if intent_of(line) == Some(Intent::Quit) || started_tool(&line.text).is_some() {
+            let last_word = line.text.rsplit([' ', '/']).next().unwrap_or_default();
+            self.rehearsed_shell =
+                self.open_rehearsal.filter(|_| SHELLS.contains(&last_word.trim_matches('"')));
+        } else if shell_command(line.text.trim_start()).unwrap_or(&line.text).trim() == "exit" {
             self.open_rehearsal = None;
+            self.rehearsed_shell = None;
+        } else if intent_of(line) == Some(Intent::Quit) || started_tool(&line.text).is_some() {
+            self.open_rehearsal = self.rehearsed_shell;
         }
     }
 }

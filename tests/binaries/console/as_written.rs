@@ -88,7 +88,11 @@ fn a_script_that_demands_a_rehearsal_runs_only_where_nothing_lasts() {
         "#! rehearsal",
         "#! reherse",
         "#! dry run",
-        "#! opts --rehearse",
+        "#! opts --rehearse --timeout 5",
+        "#! options=--rehearse",
+        "#! dry run only",
+        "#! cluster 2 --rehearse",
+        "#! cloudhsm_mgmt_util prod --rehearse",
     ] {
         for way in [FILE, PIPE, RECORD, &continuing, &named] {
             lasting.play(way, &format!("{demand}\n{DELETE_BOB}")).with_code(2);
@@ -133,10 +137,12 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
     let start = "$ cloudhsm_mgmt_util cluster --rehearse\n";
     let transcript = lasting.play(&format!("{RECORD} --rehearse"), DELETE_BOB).stdout.replace(DEMAND, "");
 
+    let shell = block("$ hsmd exec --rehearse cluster -- bash\n");
+    let real = block(&format!("$ cloudhsm_mgmt_util cluster\n{SESSION}"));
     for (name, text) in [
         ("a.md", block(&format!("{start}{SESSION}"))),
         ("a.md", block("$ sudo /opt/bin/cloudhsm_mgmt_util \\\n  --dry-run cluster\n") + &block(SESSION)),
-        ("a.md", block("$ hsmd exec --rehearse cluster -- bash\n") + &block(SESSION)),
+        ("a.md", shell.clone() + &block(SESSION)),
         ("a.md", format!("{skip}{}{}", block(start), block(SESSION))),
         ("a.md", format!("{skip}{}{}", block(&format!("{start}{LISTING}")), block(SESSION))),
         ("a.md", block(&format!("$ $CMU cluster --rehearse\n{SESSION}"))),
@@ -145,6 +151,8 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
         ("a.transcript", format!("# $ cargo console cluster --rehearse\n{transcript}")),
         ("a.md", format!("{}<!-- #! options --rehearse -->\n\n{}", block(SESSION), block(LISTING))),
         ("a.transcript", format!("{start}{transcript}")),
+        ("a.transcript", format!("# $ cloudhsm_mgmt_util cluster \\\n#     --rehearse\n{transcript}")),
+        ("a.md", format!("{skip}{shell}{real}")),
         ("a.transcript", format!("# {start}{transcript}")),
         ("a.transcript", format!("{transcript}#! rehearse\naws-cloudhsm>quit\n")),
     ] {
@@ -162,8 +170,10 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
     lasting.write("a.md", &format!("{skip}{rehearsal}{}", block(LISTING)));
     lasting.run(&format!("{CHECK} a.md")).with_code(0);
     let ended = block(&format!("$ rsync --dry-run a b\n{start}{SESSION}aws-cloudhsm>quit\n"));
-    lasting.write("a.md", &format!("{mention}{skip}{ended}{}", block(SESSION)));
-    for _ in 0..2 {
+    let left_shell = format!("{skip}{shell}{skip}{}{real}", block("$ exit\n"));
+    let ended_tool = format!("{mention}{skip}{ended}{}", block(SESSION));
+    for page in [&ended_tool, &ended_tool, &left_shell] {
+        lasting.write("a.md", page);
         lasting.run(&format!("{CHECK} a.md")).with_code(0);
         assert!(lasting.has_deleted_bob());
     }
