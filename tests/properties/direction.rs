@@ -50,6 +50,14 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
         ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
+        // A successor gets none of her namesake's shares.
+        ("01 deleteUser bob; 01 createUser bob; 2 syncUser bob 0", "6/bob", false),
+        ("23 deleteUser bob; 23 createUser bob; 0 syncUser bob 2; 2 sync 0", "6/bob", false),
+        (
+            "01 deleteUser bob; 01 createUser bob; 01 share 6 bob; 2 syncKey 6 0; 2 syncUser bob 0",
+            "6/bob",
+            true,
+        ),
         // A user does not take over the restoration of the namesake whom she replaces.
         (
             "23 deleteUser bob; 23 createUser bob; 1 sync 3; 23 deleteUser bob; 3 restore 0; 0 sync 3; 0 sync 1; \

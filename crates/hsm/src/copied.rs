@@ -89,11 +89,14 @@ pub struct CopiedUser {
     pub name: String,
     pub password: PasswordHash,
     pub quorum_key: Option<QuorumKey>,
-    /// The stamps of the credentials. A [`CopiedObject`] encodes them and the life after the struct.
+    /// The stamps of the credentials. A [`CopiedObject`] encodes them and the following fields after the struct.
     #[serde(skip)]
     pub stamps: Stamps,
     #[serde(skip)]
     pub life: Life,
+    /// The dots with which the source's cluster has ended the shares of earlier CUs of this name.
+    #[serde(skip)]
+    pub ended_shares: Dots,
 }
 
 /// The serialized form. Only earlier releases wrote the variants before the last three.
@@ -107,7 +110,7 @@ enum Encoded {
     KeyWithWithdrawn { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
     StampedUser(CopiedUser, Stamps),
     Key { key: CopiedKey, properties: KeyProperties, past: CopiedPast, has_encrypted: bool },
-    User(CopiedUser, Stamps, Life),
+    User { stamps: Stamps, life: Life, ended_shares: Dots, user: CopiedUser },
     Deletions(Vec<(KeyRef, Record)>),
 }
 
@@ -120,7 +123,12 @@ impl From<CopiedObject> for Encoded {
                 has_encrypted: key.has_encrypted,
                 key,
             },
-            CopiedObject::User(user @ CopiedUser { stamps, life, .. }) => Self::User(user, stamps, life),
+            CopiedObject::User(user) => Self::User {
+                stamps: user.stamps,
+                life: user.life,
+                ended_shares: user.ended_shares.clone(),
+                user,
+            },
             CopiedObject::Deletions(tombstones) => Self::Deletions(tombstones),
         }
     }
@@ -141,7 +149,9 @@ impl From<Encoded> for CopiedObject {
                 return Self::Key(CopiedKey { properties, has_encrypted, ..key });
             }
             Encoded::Deletions(tombstones) => return Self::Deletions(tombstones),
-            Encoded::User(user, stamps, life) => return Self::User(CopiedUser { stamps, life, ..user }),
+            Encoded::User { stamps, life, ended_shares, user } => {
+                return Self::User(CopiedUser { stamps, life, ended_shares, ..user });
+            }
             Encoded::StampedUser(user, stamps) => return Self::User(CopiedUser { stamps, ..user }),
             Encoded::UnstampedUser(user) => return Self::User(user),
             Encoded::KeyWithProperties(key, properties) => (properties, key),

@@ -71,6 +71,7 @@ impl Decide for ExtractUser {
     fn decide(&self, context: &Context<'_>) -> RuleResult<MaskedObject> {
         let user = context.hsm.users.get(&self.id).ok_or(Refusal::NoSuchUser)?;
         check_manageable(user.user_type)?;
+        let ended_shares = context.hsm.records.ended_shares(&user.name.folded());
         let copied = CopiedUser {
             user_type: user.user_type,
             name: user.name.as_str().to_owned(),
@@ -78,6 +79,10 @@ impl Decide for ExtractUser {
             quorum_key: user.quorum_key.clone(),
             stamps: context.hsm.stamps_of(self.id),
             life: context.hsm.lives.of(self.id),
+            ended_shares: ended_shares
+                .filter(|_| user.user_type == UserType::Cu)
+                .cloned()
+                .unwrap_or_default(),
         };
         masked(CopiedObject::User(copied), context.env)
     }
@@ -152,7 +157,7 @@ impl Decide for InsertUser {
         let CopiedObject::User(copied) = unmasked(&self.object, context.env)? else {
             return Err(Refusal::MaskedObjectInvalid.into());
         };
-        let CopiedUser { user_type, name, password, quorum_key, stamps, life } = copied.clone();
+        let CopiedUser { user_type, name, password, quorum_key, stamps, life, ended_shares } = copied.clone();
 
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
@@ -177,17 +182,10 @@ impl Decide for InsertUser {
             return Ok(Accepted::new(InsertOutcome::Created(id), events));
         };
 
-        let password_differs = present.password != password;
-        let key_differs = present.quorum_key != quorum_key;
-        let differences = list_differences([
-            (password_differs, Difference::Password),
-            (key_differs, Difference::QuorumKey),
-            (
-                context.hsm.stamps_of(id).has_newer(stamps, password_differs, key_differs),
-                Difference::NewerCredentials,
-            ),
-        ]);
-        let new_life = (life != context.hsm.lives.of(id)).then_some(Event::LifeSet { id, life });
+        let differences = context.user_differences((id, present), copied);
+        // An equal user keeps her identity for as long as she has a share that her successor must not get.
+        let inherits = context.would_inherit_shares(copied, id);
+        let new_life = (life != context.hsm.lives.of(id) && !inherits).then_some(Event::LifeSet { id, life });
         match self.existing {
             _ if differences.is_empty() => {
                 Ok(Accepted::new(InsertOutcome::Equal(id), Vec::from_iter(new_life)))
@@ -197,13 +195,19 @@ impl Decide for InsertUser {
             }
             OnConflict::Refuse => Err(Refusal::CopyDiffers.into()),
             OnConflict::Replace if context.hsm.has_session(id, None) => Err(Refusal::UserIsLoggedIn.into()),
+            OnConflict::Replace if inherits && context.hsm.keys_needing(id).next().is_some() => {
+                Err(Refusal::KeyQuorumNeedsUser.into())
+            }
             OnConflict::Replace => {
-                let events = vec![
+                let mut events = vec![
                     Event::PasswordChanged { id, user_type, password },
                     Event::QuorumKeySet { id, key: quorum_key },
                     Event::CredentialsStamped { id, stamps },
                     Event::LifeSet { id, life },
                 ];
+                events.extend(
+                    inherits.then_some(Event::SharesEnded { name: account.name, dots: ended_shares }),
+                );
                 Ok(Accepted::new(InsertOutcome::Replaced(id), events))
             }
         }
@@ -211,6 +215,17 @@ impl Decide for InsertUser {
 }
 
 impl Context<'_> {
+    fn user_differences(&self, (id, present): (UserId, &User), copied: &CopiedUser) -> Vec<Difference> {
+        let password_differs = present.password != copied.password;
+        let key_differs = present.quorum_key != copied.quorum_key;
+        let has_newer = self.hsm.stamps_of(id).has_newer(copied.stamps, password_differs, key_differs);
+        list_differences([
+            (password_differs, Difference::Password),
+            (key_differs, Difference::QuorumKey),
+            (has_newer, Difference::NewerCredentials),
+        ])
+    }
+
     /// Returns a copy of a key, if the caller may extract it.
     fn copied(&self, handle: KeyHandle) -> Result<CopiedKey, Refusal> {
         self.hsm.copied(handle, self.copyable(handle)?)

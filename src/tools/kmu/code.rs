@@ -57,7 +57,7 @@ impl Code {
     pub(super) fn of_copy(copied: &Result<(), CopyError>) -> Self {
         match copied {
             Ok(()) => Self::SUCCESS,
-            Err(CopyError::Differs) => Refusal::HandleTaken.into(),
+            Err(CopyError::Differs | CopyError::LeftOut(_)) => Refusal::HandleTaken.into(),
             Err(CopyError::Failed(failure)) => failure.into(),
         }
     }

@@ -176,7 +176,7 @@ impl<'a> Session<'a> {
     pub(super) fn record_copy_errors(&mut self, copies: &Copies) {
         self.record_errors(copies.iter().filter_map(|(node, copied)| match copied {
             Err(CopyError::Failed(failure)) => Some((node, failure)),
-            Err(CopyError::Differs) | Ok(()) => None,
+            Err(CopyError::Differs | CopyError::LeftOut(_)) | Ok(()) => None,
         }));
     }
 

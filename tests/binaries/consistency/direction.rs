@@ -7,7 +7,7 @@ use std::fs;
 use serde_json::{Value, json};
 use testutils::cluster::CO_PASSWORD;
 use testutils::family::{Family, key_tool};
-use testutils::process::{cli, run, utf8};
+use testutils::process::{Process, cli, console, run, utf8};
 
 const ALICE: &str = "CU alice crypto123";
 
@@ -197,6 +197,54 @@ fn a_user_and_her_namesake_get_none_of_each_others_keys() {
         family.play("server 0\nsyncHSM all -delete\nexit\ncompareHSM").with_code(0);
     }
     assert!(servers_with(&family, "notes").is_empty());
+}
+
+/// Gives bob a successor in the first cluster. The clone's bob then has only his share of key 6.
+fn with_successor(password: &str) -> Family {
+    let family = Family::start();
+    for cluster in &family.clusters {
+        key_tool(&cluster.config(), "bob", "deleteKey -k 7").with_code(0);
+    }
+    family.administer(0, &format!("deleteUser CU bob\ncreateUser CU bob {password}")).with_code(0);
+    family
+}
+
+#[test]
+fn a_successor_inherits_no_share_that_could_return_from_the_clone() {
+    for (password, copy) in [
+        ("crypto456", "syncHSM all users"),
+        ("crypto456", "syncUser bob 2\nsyncUser bob 3"),
+        ("crypto123", "syncHSM all users"),
+    ] {
+        let family = with_successor(password);
+        family.play(&format!("server 0\n{copy}")).with_code(0);
+        family.play("server 2\nsyncHSM all");
+        let is_shared = |cluster| family.play_on(cluster, ALICE, "shareKey 6 bob 0").code == Some(0);
+        assert_eq!([0, 1].map(is_shared), [false, password == "crypto123"], "{password}: {copy}");
+
+        family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
+        for _ in 0..2 {
+            family.play("server 0\nsyncHSM all -restore\nexit\ncompareHSM").with_code(0);
+        }
+    }
+}
+
+#[test]
+fn a_successor_whose_copy_fails_leaves_her_keys_to_nobody() {
+    let family = with_successor("crypto456");
+    family.play_on(0, ALICE, "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
+    let mut application = Process::start(&mut console(&[utf8(&family.clusters[1].config())]));
+    application.send("loginHSM CU bob crypto123\n");
+    application.wait_for("loginHSM success on server 1");
+
+    let output = family.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
+    assert!(output.contains("Key 6: one of its users is another user of that name"), "{output}");
+    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+
+    application.end().with_code(0);
+    for _ in 0..2 {
+        family.play("server 0\nsyncHSM all -delete\nexit\ncompareHSM").with_code(0);
+    }
 }
 
 #[test]

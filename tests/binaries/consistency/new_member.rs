@@ -2,11 +2,11 @@
 
 use std::fs::{self, File};
 use std::io::Write;
-use std::process::Command;
 
 use serde_json::{Value, json};
 use testutils::cluster::{CO_PASSWORD, Cluster, edit_servers};
 use testutils::commit_relay::CommitRelay;
+use testutils::environment::clean_command;
 use testutils::process::{Process, cli, console, hsmd, run, utf8};
 
 fn with_officers() -> (Cluster, Process) {
@@ -106,7 +106,7 @@ fn a_change_during_add_member_reaches_the_new_member_or_is_partial() {
     let (cluster, _daemon) = with_officers();
     let [master, saved] = ["hsm1/master.key", "saved.key"].map(|name| cluster.path(name));
     let key = fs::read(&master).unwrap();
-    let make_pipe = || run(Command::new("mkfifo").arg(&master), "").with_code(0);
+    let make_pipe = || run(clean_command("mkfifo").arg(&master), "").with_code(0);
     let delete = |name| cluster.play(&format!("loginHSM CO admin {CO_PASSWORD}\ndeleteUser CO {name}\n"));
     fs::rename(&master, &saved).unwrap();
     make_pipe();

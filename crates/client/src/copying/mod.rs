@@ -50,6 +50,9 @@ pub enum CopyError {
     /// The HSM holds a different object under this user name or key handle, and has kept that object.
     #[error("something else is there under this name")]
     Differs,
+    /// The caller has withdrawn the object for this reason.
+    #[error("{0}")]
+    LeftOut(&'static str),
     /// The source or the destination refused the object, or was not reached.
     #[error(transparent)]
     Failed(#[from] ServerError),
@@ -92,6 +95,13 @@ impl<Id: Copy + Ord> Destination<Id> {
             in_doubt,
             lost: None,
             bytes: 0,
+        }
+    }
+
+    /// Makes an object fail without sending it.
+    pub fn leave_out(&mut self, id: Id, reason: &'static str) {
+        if self.wanted.remove(&id).is_some() {
+            self.failed.push((id, CopyError::LeftOut(reason)));
         }
     }
 

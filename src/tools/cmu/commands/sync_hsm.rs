@@ -141,8 +141,9 @@ impl Action for SyncHsm {
         }
 
         confirm_with_banner(sync.session)?;
-        sync.pass_on_lives(permit, &plans)?;
         let results = sync.copy(permit, &plans)?;
+        // This follows the copies, because they end the shares that a successor must not inherit.
+        sync.pass_on_lives(permit, &plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }

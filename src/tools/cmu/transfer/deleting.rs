@@ -65,6 +65,13 @@ impl<'a> Deleter<'a> {
         Ok(())
     }
 
+    /// Returns whether any key that a plan deletes is still there.
+    pub(super) fn has_left_keys(&self, plan: &CopyPlan) -> bool {
+        self.results
+            .get(&plan.destination)
+            .is_some_and(|result| result.deleted.keys < plan.deleted_keys.len())
+    }
+
     /// Deletes each user on all planned members of a cluster, or on none. Returns the results of all deletions.
     pub(super) async fn delete_users(
         mut self,

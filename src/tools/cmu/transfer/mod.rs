@@ -65,7 +65,7 @@ impl TransferResult {
         let failed_users = users.failed.into_iter();
         Self {
             destination: plan.destination,
-            planned: users.wanted.len().saturating_add(keys.wanted.len()),
+            planned: plan.users.len().saturating_add(plan.keys.len()),
             copied: ObjectCounts { users: users.copied.len(), keys: keys.copied.len() },
             has_replaced_keys: keys
                 .copied
@@ -116,12 +116,26 @@ pub(super) async fn execute_plans(
     deleter.delete_keys(cluster).await?;
 
     let mut users: Vec<_> = plans.iter().map(user_copies).collect();
+    for (plan, users) in plans.iter().zip(&mut users) {
+        // A key that is left may be a deleted user's, whose successor would inherit it.
+        if deleter.has_left_keys(plan) {
+            plan.successors
+                .keys()
+                .for_each(|id| users.leave_out(*id, "a deleted namesake may still have keys"));
+        }
+    }
     let mut source_failure = copy_users(cluster, source, &mut users, &control).await?;
 
     // A destination that was lost while the users were copied gets no keys.
     let mut keys: Vec<_> = plans.iter().map(key_copies).collect();
-    for (keys, users) in keys.iter_mut().zip(&users) {
+    for ((plan, users), keys) in plans.iter().zip(&users).zip(&mut keys) {
         keys.lost.clone_from(&users.lost);
+        // If a successor has not arrived, her keys would go to her deleted namesake.
+        for (id, _) in &users.failed {
+            for handle in plan.successors.get(id).into_iter().flatten() {
+                keys.leave_out(*handle, "one of its users is another user of that name on the destination");
+            }
+        }
     }
     if source_failure.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
         source_failure =
@@ -198,6 +212,6 @@ fn describe_copy_error(reason: &CopyError) -> String {
         CopyError::Differs => {
             "it was created on the destination after the servers were compared; run syncHSM again".to_owned()
         }
-        CopyError::Failed(failure) => failure.to_string(),
+        CopyError::LeftOut(_) | CopyError::Failed(_) => reason.to_string(),
     }
 }

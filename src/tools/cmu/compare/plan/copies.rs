@@ -33,6 +33,9 @@ impl Planner<'_> {
                     user_count = user_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
                     self.plan.users.push((user.id, name.clone(), on_conflict));
                     self.plan.user_terms.insert(user.id, terms);
+                    if self.evidence.has_namesakes(&name.account(), self.route) {
+                        self.plan.successors.insert(user.id, Vec::new());
+                    }
                 }
                 Err(reason) => self.skip_user(name, reason),
             }
@@ -50,15 +53,21 @@ impl Planner<'_> {
 
         let account = name.account();
         let terms = self.evidence.plan_user(&account, self.route, self.wanted.restoring);
-        let terms = terms.map_err(|objection| self.held_back(None, objection))?;
+        let is_outdated = present.is_some_and(|present| has_newer_credentials(present, details));
+        let outdated = || conflict("the destination has newer credentials, which only syncUser replaces");
+        let terms = terms.map_err(|objection| match self.held_back(None, objection) {
+            // Even `-restore` would not copy this user.
+            SkipReason::HeldBack(HeldBack { is_source_behind: false, .. }) if is_outdated => outdated(),
+            reason => reason,
+        })?;
         let is_successor =
             present.is_some() && self.evidence.has_namesakes(&account, self.route) && !terms.restores;
         // The source has missed a change, perhaps of a password that has leaked. But what a deleted user does in another
         // cluster must not keep out her successor.
-        if present.is_some_and(|present| has_newer_credentials(present, details))
+        if is_outdated
             && (!is_successor || self.evidence.are_fellows(self.route.source, self.route.destination))
         {
-            return Err(conflict("the destination has newer credentials, which only syncUser replaces"));
+            return Err(outdated());
         }
         if is_successor && self.uses_surplus_key(name) {
             return Err(conflict(
@@ -145,8 +154,19 @@ impl Planner<'_> {
                     key_count = key_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
                     self.plan.keys.push((key.handle, on_conflict, key.size));
                     self.plan.key_terms.insert(key.handle, terms);
+                    self.note_successors_of(key);
                 }
                 Err(reason) => self.skip_key(key.handle, reason),
+            }
+        }
+    }
+
+    fn note_successors_of(&mut self, key: &KeyFingerprint) {
+        let source = self.source;
+        for (id, keys) in &mut self.plan.successors {
+            let is_successor = |name: &Name| source.name(*id) == Some(name);
+            if source.owner(key).into_iter().chain(source.shared_with(key)).any(is_successor) {
+                keys.push(key.handle);
             }
         }
     }

@@ -67,6 +67,8 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
     /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
     pub(in crate::tools::cmu) namesakes: BTreeSet<Name>,
+    /// The planned users who replace a deleted namesake, each with the planned keys that she owns or shares.
+    pub(in crate::tools::cmu) successors: BTreeMap<UserId, Vec<KeyHandle>>,
     /// The keys to delete in handle order, each with the server that can prove its deletion.
     pub(in crate::tools::cmu) deleted_keys: Vec<(KeyRef, usize)>,
     pub(in crate::tools::cmu) deleted_users: BTreeMap<Name, RepeatUserDeletion>,
