@@ -27,6 +27,7 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("2 lose bob; 3 deleteUser bob; 2 sync 0", "bob", false),
         ("2 lose bob; 1 deleteUser bob; 2 sync 0", "bob", false),
         ("2 lose 6; 1 delete 6; 2 sync 0", "6", false),
+        ("3 create 7; 2 syncKey 7 3; 2 delete 7; 2 pull", "7", false),
         ("2 lose 6; 3 unshare 6 bob; 2 sync 0", "6/bob", false),
         ("23 deleteUser bob; 23 delete 6; 2 restore 0", "6/bob", true),
         ("23 unshare 6 bob; 2 restore 0; 2 pull", "6/bob", true),
@@ -126,6 +127,8 @@ struct Change {
     takes: bool,
     /// The position of the deletion that a mirror has only repeated here.
     repeats: Option<usize>,
+    /// Whether a namesake has since replaced the user whom this change has restored.
+    is_replaced: bool,
     member: usize,
     /// The password of the user whom the item names, as the member had it, which tells her from her namesakes.
     person: Option<String>,
@@ -203,9 +206,16 @@ impl Oracle {
         let was_deleted_on =
             |member, before| changes.clone().any(|(at, it)| it.takes && it.member == member && at < before);
         let restores = |(at, change): (usize, &Change)| {
-            !change.takes && at > deleted && was_deleted_on(change.member, at)
+            !change.takes && !change.is_replaced && at > deleted && was_deleted_on(change.member, at)
         };
         self.has_wrong_clocks || !changes.clone().any(restores)
+    }
+
+    fn note_replacements(&mut self, family: &Family, member: usize) {
+        for change in self.changes.iter_mut().filter(|change| change.member == member) {
+            let present = family.password(member, &change.item);
+            change.is_replaced |= present.is_some() && present != change.person;
+        }
     }
 
     /// Runs a step, judges it if it is a repair, and notes what it was meant to do.
@@ -227,8 +237,16 @@ impl Oracle {
             let has = family.items(member);
             let earlier = |item: &str| person_in(&before[member], item);
             let source = words.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
+            self.note_replacements(family, member);
             let mut note = |item: &str, takes, person| {
-                self.changes.push(Change { item: item.to_owned(), takes, repeats: None, member, person });
+                self.changes.push(Change {
+                    item: item.to_owned(),
+                    takes,
+                    repeats: None,
+                    is_replaced: false,
+                    member,
+                    person,
+                });
             };
             // The deletion of a user who is back has ended no share of a key that her cluster does not have.
             for name in USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name)) {
@@ -294,7 +312,14 @@ impl Oracle {
             let originals =
                 originals.filter(|(_, it)| it.takes && cluster_of(it.member) == cluster_of(source));
             let repeats = originals.map(|(at, it)| it.repeats.unwrap_or(at)).max();
-            self.changes.push(Change { item: item.clone(), takes: true, repeats, member, person });
+            self.changes.push(Change {
+                item: item.clone(),
+                takes: true,
+                repeats,
+                is_replaced: false,
+                member,
+                person,
+            });
         }
         Ok(judged)
     }

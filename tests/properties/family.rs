@@ -5,6 +5,7 @@
 //! and member 0 the source. `sync`, `mirror` and `restore` send the requests that `syncHSM` sends with each option.
 
 use std::assert_matches;
+use std::assert_matches;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -195,7 +196,8 @@ impl Family {
             if let Ok(Some(prover)) = evidence.key_deletion(*key, route) {
                 let proof = self.send(prover, OFFICER, ProveDeletions { keys: vec![*key] }).unwrap().object;
                 let rows = self.send(destination, OFFICER, RepeatKeyDeletions { proof, keys: vec![*key] });
-                assert_eq!(rows, Ok(vec![Ok(())]));
+                // The member may have a restoration whose deletion has so far reached only its fellow.
+                assert_matches!(rows.unwrap()[..], [Ok(()) | Err(Refusal::DeletionIsOlder)]);
             }
         }
         for name in USERS {

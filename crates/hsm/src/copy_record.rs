@@ -120,7 +120,8 @@ impl CopyChange<'_> {
                 Dots::of_copy(fresh)
             }
             // Even an equal copy gets a dot, because this HSM may have missed the key's deletion on the other members.
-            None => Dots::open(fresh),
+            // It also gets the dot of the key's creation, so that a deletion here reaches the original, too.
+            None => Dots::open(fresh).joined(&Dots::open(Dot::default())),
             Some(planned) if deletion > planned.last_deletion => return Err(Refusal::DeletedSincePlan),
             Some(planned) if planned.restores => Dots::of_copy(fresh),
             Some(_) if exists => Dots::default(),
