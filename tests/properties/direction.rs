@@ -51,6 +51,11 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
         ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
+        (
+            "23 unshare 6 bob; 3 deleteUser bob; 3 createUser bob; 3 deleteUser bob; 3 syncUser bob 1; 2 sync 0",
+            "6/bob",
+            false,
+        ),
         // A successor gets none of her namesake's shares.
         ("01 deleteUser bob; 01 createUser bob; 2 syncUser bob 0", "6/bob", false),
         ("23 deleteUser bob; 23 createUser bob; 0 syncUser bob 2; 2 sync 0", "6/bob", false),
@@ -127,8 +132,8 @@ struct Change {
     takes: bool,
     /// The position of the deletion that a mirror has only repeated here.
     repeats: Option<usize>,
-    /// Whether a namesake has since replaced the user whom this change has restored.
-    is_replaced: bool,
+    /// Whether the member lacked the item before this change, and no namesake has replaced it there since.
+    restores: bool,
     member: usize,
     /// The password of the user whom the item names, as the member had it, which tells her from her namesakes.
     person: Option<String>,
@@ -178,17 +183,17 @@ impl Oracle {
         let counts =
             |change: &Change| change.takes && members.map(cluster_of).contains(&cluster_of(change.member));
         let takings = self.of(item, person).filter(|(_, change)| counts(change));
-        let takings = takings.map(|(at, change)| change.repeats.unwrap_or(at));
-        let Some((taken, taking)) = takings.max().map(|at| (at, &self.changes[at])) else {
+        let Some((done, taking)) = takings.max_by_key(|(at, change)| change.repeats.unwrap_or(*at)) else {
             return true;
         };
+        let taken = taking.repeats.unwrap_or(done);
         // A share is granted to a name, so the grant to a namesake counts, too.
         let is_right = item.contains('/');
         let mut gifts = self.of(item, person.filter(|_| !is_right)).filter(|(_, change)| !change.takes);
         // Replication lets a key's copy outlast a deletion on the fellow member that did not know of it yet.
         let outlasts = |given: usize, gift: &Change| {
             let is_known =
-                |&(member, at): &(usize, usize)| member == taking.member && given < at && at <= taken;
+                |&(member, at): &(usize, usize)| member == taking.member && given < at && at <= done;
             KEYS.contains(&item) && gift.member == taking.member ^ 1 && !self.pulls.iter().any(is_known)
         };
         gifts.any(|(given, gift)| {
@@ -206,7 +211,7 @@ impl Oracle {
         let was_deleted_on =
             |member, before| changes.clone().any(|(at, it)| it.takes && it.member == member && at < before);
         let restores = |(at, change): (usize, &Change)| {
-            !change.takes && !change.is_replaced && at > deleted && was_deleted_on(change.member, at)
+            change.restores && at > deleted && was_deleted_on(change.member, at)
         };
         self.has_wrong_clocks || !changes.clone().any(restores)
     }
@@ -214,7 +219,7 @@ impl Oracle {
     fn note_replacements(&mut self, family: &Family, member: usize) {
         for change in self.changes.iter_mut().filter(|change| change.member == member) {
             let present = family.password(member, &change.item);
-            change.is_replaced |= present.is_some() && present != change.person;
+            change.restores &= present.is_none() || present == change.person;
         }
     }
 
@@ -243,7 +248,7 @@ impl Oracle {
                     item: item.to_owned(),
                     takes,
                     repeats: None,
-                    is_replaced: false,
+                    restores: !takes && !had.contains(item),
                     member,
                     person,
                 });
@@ -301,6 +306,18 @@ impl Oracle {
             if !self.may_give(item, person.as_ref(), [source, member]) {
                 return Err(format!("{item} is back on member {member}"));
             }
+            // A key that this member has deleted returns as a new copy, which its fellow does not know of yet.
+            if KEYS.contains(&item) && self.of(item, None).any(|(_, it)| it.takes && it.member == member) {
+                let item = item.to_owned();
+                self.changes.push(Change {
+                    item,
+                    takes: false,
+                    repeats: None,
+                    restores: false,
+                    member,
+                    person,
+                });
+            }
         }
         for item in had.difference(&has).filter(|item| !item.contains('/')) {
             let person = person_in(before, item);
@@ -316,7 +333,7 @@ impl Oracle {
                 item: item.clone(),
                 takes: true,
                 repeats,
-                is_replaced: false,
+                restores: false,
                 member,
                 person,
             });
@@ -365,6 +382,7 @@ fn shortened(mut steps: Vec<String>, fails: impl Fn(&[String]) -> bool) -> Vec<S
 
 fn check_histories(has_wrong_clocks: bool) {
     let mut judged = 0;
+    let mut faults = Vec::new();
     for seed in 0..history_count() {
         let mut random = Random(seed);
         let mut steps = Vec::new();
@@ -388,11 +406,15 @@ fn check_histories(has_wrong_clocks: bool) {
                 _ => format!("{one} pull"),
             });
         }
-        judged += judge_history(&steps, has_wrong_clocks).unwrap_or_else(|_| {
+        if let Ok(items) = judge_history(&steps, has_wrong_clocks) {
+            judged += items;
+        } else {
             let steps = shortened(steps, |steps| judge_history(steps, has_wrong_clocks).is_err());
-            panic!("seed {seed}: {:?}: {}", judge_history(&steps, has_wrong_clocks), steps.join("; "))
-        });
+            let fault = judge_history(&steps, has_wrong_clocks).unwrap_err();
+            faults.push(format!("seed {seed}: {fault}: {}", steps.join("; ")));
+        }
     }
+    assert!(faults.is_empty(), "{}", faults.join("\n"));
     assert!(judged as u64 > 2 * history_count(), "the repairs have done little: {judged}");
 }
 

@@ -5,7 +5,6 @@
 //! and member 0 the source. `sync`, `mirror` and `restore` send the requests that `syncHSM` sends with each option.
 
 use std::assert_matches;
-use std::assert_matches;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -110,6 +110,9 @@ impl UserFacts<'_> {
     ///
     /// Whatever concerns the user herself has a later stamp than her creation, even if a clock is wrong.
     pub(super) fn is_about_namesake(&self, stamp: u64, user: Life) -> bool {
+        // A namesake who came after the user's creation does not count, even if the user was restored later: the dot of
+        // that deletion may have taken the place of a withdrawal from the user herself.
+        let user = Life { stamp: user.identity.stamp, ..user };
         // One `deleteUser` may have deleted a different identity on each HSM.
         let mut deletions = self.deletions().filter(|deletion| deletion.stamp == stamp).peekable();
         stamp <= user.identity.stamp
