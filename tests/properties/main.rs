@@ -12,6 +12,7 @@ mod crash_disk;
 mod data_keys;
 mod derivation;
 mod direction;
+mod direction_oracle;
 mod encrypted_data;
 mod expected_approvals;
 mod expected_keys;

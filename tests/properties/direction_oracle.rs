@@ -1,0 +1,230 @@
+//! Judges the repairs in a history of a [`Family`]. The oracle sees no dots and no stamps. It knows only the commands,
+//! in the order in which they really ran.
+
+use std::collections::BTreeSet;
+
+use crate::family::{Family, KEYS, USERS, cluster_of};
+use crate::sequences::numbers;
+
+/// Returns the number of items that the repairs have given or taken, or the first that went backwards.
+pub(crate) fn judge_history(steps: &[String], has_wrong_clocks: bool) -> Result<usize, String> {
+    let mut family = Family::play("");
+    let mut oracle = Oracle { has_wrong_clocks, ..Oracle::default() };
+    steps.iter().map(|step| oracle.run(&mut family, step)).sum()
+}
+
+/// A command that has deleted, withdrawn, restored or granted an item, such as `bob`, `6` or `6/bob`.
+struct Change {
+    item: String,
+    takes: bool,
+    /// The position of the deletion that a mirror has only repeated here.
+    repeats: Option<usize>,
+    /// Whether the member lacked the item before this change, and no namesake has replaced it there since.
+    restores: bool,
+    member: usize,
+    /// The password of the user whom the item names, as the member had it, which tells her from her namesakes.
+    person: Option<String>,
+}
+
+/// The commands so far, in their real order.
+#[derive(Default)]
+struct Oracle {
+    changes: Vec<Change>,
+    /// Each member that has pulled from its fellow, with the number of changes that there were by then.
+    pulls: Vec<(usize, usize)>,
+    /// With wrong clocks, a restoration and a deletion in different clusters can appear in the other order.
+    has_wrong_clocks: bool,
+}
+
+fn user_of(item: &str) -> Option<&'static str> {
+    USERS.into_iter().find(|name| item.ends_with(name))
+}
+
+/// A member's items, and the password of each user.
+type Shown = (BTreeSet<String>, [Option<String>; 2]);
+
+pub(crate) fn shown(family: &Family, member: usize) -> Shown {
+    (family.items(member), USERS.map(|name| family.password(member, name)))
+}
+
+fn person_in((_, passwords): &Shown, item: &str) -> Option<String> {
+    passwords[USERS.iter().position(|name| Some(*name) == user_of(item))?].clone()
+}
+
+impl Oracle {
+    /// Returns the changes of an item. Those of a user's namesakes are not about that `person`.
+    fn of<'a>(
+        &'a self,
+        item: &'a str,
+        person: Option<&'a String>,
+    ) -> impl Iterator<Item = (usize, &'a Change)> + Clone {
+        let is_about = move |change: &Change| {
+            change.item == item && (person.is_none() || change.person.as_ref() == person)
+        };
+        self.changes.iter().enumerate().filter(move |(_, change)| is_about(change))
+    }
+
+    /// Returns whether a repair without options may give an item: each of its deletions in the clusters of these
+    /// members has been undone on purpose.
+    fn may_give(&self, item: &str, person: Option<&String>, members: [usize; 2]) -> bool {
+        let counts =
+            |change: &Change| change.takes && members.map(cluster_of).contains(&cluster_of(change.member));
+        let takings = self.of(item, person).filter(|(_, change)| counts(change));
+        let Some((done, taking)) = takings.max_by_key(|(at, change)| change.repeats.unwrap_or(*at)) else {
+            return true;
+        };
+        let taken = taking.repeats.unwrap_or(done);
+        // A share is granted to a name, so the grant to a namesake counts, too.
+        let is_right = item.contains('/');
+        let mut gifts = self.of(item, person.filter(|_| !is_right)).filter(|(_, change)| !change.takes);
+        // Replication lets a key's copy outlast a deletion on the fellow member that did not know of it yet.
+        let outlasts = |given: usize, gift: &Change| {
+            let is_known =
+                |&(member, at): &(usize, usize)| member == taking.member && given < at && at <= done;
+            KEYS.contains(&item) && gift.member == taking.member ^ 1 && !self.pulls.iter().any(is_known)
+        };
+        gifts.any(|(given, gift)| {
+            given > taken || (self.has_wrong_clocks && !is_right) || outlasts(given, gift)
+        })
+    }
+
+    /// Returns whether a mirror may delete an item: the source's cluster has deleted it, and nobody has restored it.
+    fn may_delete(&self, item: &str, person: Option<&String>, members @ [source, _]: [usize; 2]) -> bool {
+        let changes =
+            self.of(item, person).filter(|(_, it)| members.map(cluster_of).contains(&cluster_of(it.member)));
+        let deletions =
+            changes.clone().filter(|(_, it)| it.takes && cluster_of(it.member) == cluster_of(source));
+        let Some((deleted, _)) = deletions.last() else { return false };
+        let was_deleted_on =
+            |member, before| changes.clone().any(|(at, it)| it.takes && it.member == member && at < before);
+        let restores = |(at, change): (usize, &Change)| {
+            change.restores && at > deleted && was_deleted_on(change.member, at)
+        };
+        self.has_wrong_clocks || !changes.clone().any(restores)
+    }
+
+    fn note_replacements(&mut self, family: &Family, member: usize) {
+        for change in self.changes.iter_mut().filter(|change| change.member == member) {
+            let present = family.password(member, &change.item);
+            change.restores &= present.is_none() || present == change.person;
+        }
+    }
+
+    /// Runs a step, judges it if it is a repair, and notes what it was meant to do.
+    fn run(&mut self, family: &mut Family, step: &str) -> Result<usize, String> {
+        let words: Vec<&str> = step.split(' ').collect();
+        let on = numbers(words[0]);
+        // An HSM that loses an item also loses what it knew of it.
+        if words[1] == "lose" && self.changes.iter().any(|change| change.item.starts_with(words[2])) {
+            return Ok(0);
+        }
+        let before = [0, 1, 2, 3].map(|member| shown(family, member));
+        if family.run(step).is_err() {
+            return Ok(0);
+        }
+
+        let mut judged = 0;
+        for member in on {
+            let (had, _) = &before[member];
+            let has = family.items(member);
+            let earlier = |item: &str| person_in(&before[member], item);
+            let source = words.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
+            self.note_replacements(family, member);
+            let mut note = |item: &str, takes, person| {
+                self.changes.push(Change {
+                    item: item.to_owned(),
+                    takes,
+                    repeats: None,
+                    restores: !takes && !had.contains(item),
+                    member,
+                    person,
+                });
+            };
+            // The deletion of a user who is back has ended no share of a key that her cluster does not have.
+            for name in USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name)) {
+                for key in
+                    KEYS.into_iter().filter(|key| !had.contains(*key) && !before[member ^ 1].0.contains(*key))
+                {
+                    note(&format!("{key}/{name}"), false, None);
+                }
+            }
+            match words[1..] {
+                ["pull"] => self.pulls.push((member, self.changes.len())),
+                ["delete", key] => note(key, true, None),
+                ["deleteUser", name] => {
+                    note(name, true, earlier(name));
+                    KEYS.iter().for_each(|key| note(&format!("{key}/{name}"), true, earlier(name)));
+                }
+                [verb @ ("share" | "unshare"), key, right] => {
+                    note(&format!("{key}/{right}"), verb == "unshare", earlier(right));
+                }
+                ["syncUser" | "syncKey" | "restore", ..] => {
+                    let is_named = |item: &&String| words[1] == "restore" || item.starts_with(words[2]);
+                    for item in has.intersection(&family.items(source)).filter(is_named) {
+                        note(item, false, user_of(item).and_then(|name| family.password(member, name)));
+                    }
+                }
+                [mode @ ("sync" | "mirror"), _] => {
+                    judged += self.judge(family, mode, [source, member], &before[member])?;
+                }
+                _ => {}
+            }
+        }
+        Ok(judged)
+    }
+
+    /// Judges what a repair has given to a member, and taken from it. Returns the number of those items.
+    fn judge(
+        &mut self,
+        family: &Family,
+        mode: &str,
+        [source, member]: [usize; 2],
+        before: &Shown,
+    ) -> Result<usize, String> {
+        let (had, _) = before;
+        let has = family.items(member);
+        let successors = USERS
+            .into_iter()
+            .filter(|name| has.contains(*name) && family.password(member, name) != person_in(before, name));
+        let mut judged = 0;
+        for item in has.difference(had).map(String::as_str).chain(successors) {
+            let person = user_of(item).and_then(|name| family.password(source, name));
+            judged += 1;
+            if !self.may_give(item, person.as_ref(), [source, member]) {
+                return Err(format!("{item} is back on member {member}"));
+            }
+            // A key that this member has deleted returns as a new copy, which its fellow does not know of yet.
+            if KEYS.contains(&item) && self.of(item, None).any(|(_, it)| it.takes && it.member == member) {
+                let item = item.to_owned();
+                self.changes.push(Change {
+                    item,
+                    takes: false,
+                    repeats: None,
+                    restores: false,
+                    member,
+                    person,
+                });
+            }
+        }
+        for item in had.difference(&has).filter(|item| !item.contains('/')) {
+            let person = person_in(before, item);
+            judged += 1;
+            if mode == "sync" || !self.may_delete(item, person.as_ref(), [source, member]) {
+                return Err(format!("{item} is lost on member {member}"));
+            }
+            let originals = self.of(item, person.as_ref());
+            let originals =
+                originals.filter(|(_, it)| it.takes && cluster_of(it.member) == cluster_of(source));
+            let repeats = originals.map(|(at, it)| it.repeats.unwrap_or(at)).max();
+            self.changes.push(Change {
+                item: item.clone(),
+                takes: true,
+                repeats,
+                restores: false,
+                member,
+                person,
+            });
+        }
+        Ok(judged)
+    }
+}
