@@ -51,6 +51,17 @@ fn person_in((_, passwords): &Shown, item: &str) -> Option<String> {
     passwords[USERS.iter().position(|name| Some(*name) == user_of(item))?].clone()
 }
 
+/// Returns the shares that the deletion of a user who is back has not ended: those of keys that her cluster lacked.
+fn unended_shares(
+    has: &BTreeSet<String>,
+    had: &BTreeSet<String>,
+    fellow_had: &BTreeSet<String>,
+) -> Vec<String> {
+    let users = USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name));
+    let keys = || KEYS.into_iter().filter(|key| !had.contains(*key) && !fellow_had.contains(*key));
+    users.flat_map(|name| keys().map(move |key| format!("{key}/{name}"))).collect()
+}
+
 impl Oracle {
     /// Returns the changes of an item. Those of a user's namesakes are not about that `person`.
     fn of<'a>(
@@ -140,13 +151,8 @@ impl Oracle {
                     person,
                 });
             };
-            // The deletion of a user who is back has ended no share of a key that her cluster does not have.
-            for name in USERS.into_iter().filter(|name| has.contains(*name) && !had.contains(*name)) {
-                for key in
-                    KEYS.into_iter().filter(|key| !had.contains(*key) && !before[member ^ 1].0.contains(*key))
-                {
-                    note(&format!("{key}/{name}"), false, None);
-                }
+            for item in unended_shares(&has, had, &before[member ^ 1].0) {
+                note(&item, false, None);
             }
             match words[1..] {
                 ["pull"] => self.pulls.push((member, self.changes.len())),
