@@ -75,7 +75,7 @@ pub(super) fn compare(cluster: &Path, members: &[Compared<'_>]) -> Drift {
             let from_source = missed.iter().filter(|(_, (ahead, _))| *ahead == source);
             let users = Vec::from_iter(from_source.map(|(account, (_, standing))| (*account, *standing)));
             drift.behind.insert(member.server);
-            drift.warnings.push(repair_warning(member, source, &users, &console));
+            drift.warnings.extend(repair_warnings(member, source, &users, &console));
         }
     }
     unknown.retain(|account| !explained.contains(account));
@@ -86,33 +86,33 @@ pub(super) fn compare(cluster: &Path, members: &[Compared<'_>]) -> Drift {
     drift
 }
 
-/// Returns the warning about the changes that a member has missed, and that the server `source` has.
-fn repair_warning(
+/// Returns the warnings about the changes that a member has missed, and that the server `source` has. Each is one line.
+fn repair_warnings(
     member: &Compared<'_>,
     source: usize,
     missed: &[(&Account, Standing)],
     console: &str,
-) -> String {
+) -> Vec<String> {
     let server = member.server;
     let has_deletion = missed.iter().any(|(_, standing)| *standing == Standing::MissedDeletion);
-    let mut warning = format!(
-        "{} has missed a change of {}, and users do not replicate\n\
+    let mut warnings = vec![format!(
+        "{} has missed a change of {}, and users do not replicate. \
          To repair it, log in as a CO in {console}, and enter: server {source}, then syncHSM {server} users{}",
         member.directory.display(),
         format_users(missed.iter().map(|(account, _)| *account)),
         if has_deletion { " -delete" } else { "" }
-    );
+    )];
     // No CO is replaced while logged in, and the new password would not get that CO in anyway.
     if missed
         .iter()
         .any(|(account, standing)| account.user_type == UserType::Co && *standing == Standing::MissedChange)
     {
-        warning += &format!(
-            "\nFor your own password, enter instead: server {server}, then loginHSM with the earlier password, then \
+        warnings.push(format!(
+            "for your own password, enter instead: server {server}, then loginHSM with the earlier password, then \
              changePswd"
-        );
+        ));
     }
-    warning
+    warnings
 }
 
 fn format_users<'a>(accounts: impl Iterator<Item = &'a Account>) -> String {

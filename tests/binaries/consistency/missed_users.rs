@@ -33,7 +33,8 @@ fn status_and_start_name_the_member_and_their_repair_works() {
         let named: Vec<_> =
             status.stdout.lines().filter(|row| row.contains("missed a change of users")).collect();
         assert_matches!(named[..], [row] if row.starts_with("hsm0"), "{change}: {}", status.stdout);
-        assert!(status.stderr.contains(&format!("hsm0 has missed a change of {user}")), "{}", status.stderr);
+        let warning = format!("hsm0 has missed a change of {user}, and users do not replicate. To repair it");
+        assert!(status.stderr.contains(&warning), "{}", status.stderr);
         assert_eq!(hsmd_on(&cluster, "start").with_code(0).stderr, status.stderr);
 
         as_officer(&cluster, &format!("{}\nexit\ncompareHSM", steps(&status.stderr, "To repair")))
