@@ -14,8 +14,8 @@ use crate::transcript::line::{command, shell_command, tool_of};
 /// The subcommands that rehearse a file of their own, and no session that the page shows.
 const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
 
-/// The last word of a command that starts an interactive shell, as in `hsmd exec --rehearse prod -- bash`.
-const SHELLS: [&str; 5] = ["$SHELL", "bash", "fish", "sh", "zsh"];
+/// The names of shells, and of the variable that names the user's shell.
+const SHELLS: [&str; 8] = ["SHELL", "bash", "dash", "fish", "ksh", "pwsh", "sh", "zsh"];
 
 /// The characters besides whitespace that end a shell's word, or only quote it.
 const WORD_ENDS: [char; 9] = [';', '|', '&', '(', ')', '<', '>', '"', '\''];
@@ -41,18 +41,26 @@ impl Reader {
     }
 
     fn follow_session(&mut self, line: &Joined) {
+        let typed = shell_command(line.text.trim_start()).unwrap_or_default();
         if starts_rehearsal(&line.text) {
             self.open_rehearsal = Some(line.indices.start + 1);
-            let last_word = line.text.rsplit([' ', '/']).next().unwrap_or_default();
             self.rehearsed_shell =
-                self.open_rehearsal.filter(|_| SHELLS.contains(&last_word.trim_matches('"')));
-        } else if shell_command(line.text.trim_start()).unwrap_or(&line.text).trim() == "exit" {
+                self.rehearsed_shell.or(self.open_rehearsal.filter(|_| runs_shell(&line.text)));
+        } else if typed.split_whitespace().next() == Some("exit") {
             self.open_rehearsal = None;
             self.rehearsed_shell = None;
         } else if intent_of(line) == Some(Intent::Quit) || started_tool(&line.text).is_some() {
             self.open_rehearsal = self.rehearsed_shell;
         }
     }
+}
+
+/// Returns whether the command after `--` is an interactive shell. Accepts `-- bash -l`; rejects `-- bash change.sh`.
+fn runs_shell(line: &str) -> bool {
+    let words = line.split_whitespace().skip_while(|word| *word != "--").skip(1);
+    let mut words = words.take_while(|word| !word.starts_with('#'));
+    let program = words.next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
+    SHELLS.contains(&program.trim_matches(['"', '$', '{', '}'])) && words.all(|word| word.starts_with('-'))
 }
 
 fn intent_of(line: &Joined) -> Option<Intent> {

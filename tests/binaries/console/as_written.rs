@@ -137,7 +137,7 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
     let start = "$ cloudhsm_mgmt_util cluster --rehearse\n";
     let transcript = lasting.play(&format!("{RECORD} --rehearse"), DELETE_BOB).stdout.replace(DEMAND, "");
 
-    let shell = block("$ hsmd exec --rehearse cluster -- bash\n");
+    let shell = block("$ hsmd exec --rehearse cluster -- bash -l # a shell\n");
     let real = block(&format!("$ cloudhsm_mgmt_util cluster\n{SESSION}"));
     for (name, text) in [
         ("a.md", block(&format!("{start}{SESSION}"))),
@@ -153,6 +153,7 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
         ("a.transcript", format!("{start}{transcript}")),
         ("a.transcript", format!("# $ cloudhsm_mgmt_util cluster \\\n#     --rehearse\n{transcript}")),
         ("a.md", format!("{skip}{shell}{real}")),
+        ("a.md", format!("{skip}{shell}{skip}{}{real}", block(&format!("{start}aws-cloudhsm>quit\n")))),
         ("a.transcript", format!("# {start}{transcript}")),
         ("a.transcript", format!("{transcript}#! rehearse\naws-cloudhsm>quit\n")),
     ] {
