@@ -48,12 +48,31 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
         ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
+        // A restoration in a drill neither undoes a later deletion, nor yields to it.
+        ("01 delete 6; 2 mirror 0; 01 syncKey 6 4; 2 sync 0", "6", true),
+        ("01 delete 6; 0 syncKey 6 4; 23 delete 6; 2 sync 0", "6", false),
+        ("23 delete 6; 2 restore 0; 01 delete 6; 2 mirror 0", "6", true),
+    ] {
+        assert_eq!(Family::play(sequence).items(2).contains(item), expected, "{sequence}");
+    }
+}
+
+#[test]
+fn whether_member_2_has_an_item_after_namesakes() {
+    for (sequence, item, expected) in [
+        // The deletion of a later namesake does not hide an unshare.
         (
             "23 unshare 6 bob; 3 deleteUser bob; 3 createUser bob; 3 deleteUser bob; 3 syncUser bob 1; 2 sync 0",
             "6/bob",
             false,
         ),
-        // A successor gets none of her namesake's shares.
+        // A successor gets none of her namesake's shares, unless it was granted again.
+        (
+            "01 create 7; 01 share 7 bob; 2 sync 0; 01 deleteUser bob; 01 createUser bob; 01 share 6 bob; \
+             2 syncUser bob 0",
+            "6/bob",
+            true,
+        ),
         ("01 deleteUser bob; 01 createUser bob; 2 syncUser bob 0", "6/bob", false),
         ("23 deleteUser bob; 23 createUser bob; 0 syncUser bob 2; 2 sync 0", "6/bob", false),
         (
@@ -68,10 +87,6 @@ fn whether_member_2_has_an_item_in_the_end() {
             "bob",
             false,
         ),
-        // A restoration in a drill neither undoes a later deletion, nor yields to it.
-        ("01 delete 6; 2 mirror 0; 01 syncKey 6 4; 2 sync 0", "6", true),
-        ("01 delete 6; 0 syncKey 6 4; 23 delete 6; 2 sync 0", "6", false),
-        ("23 delete 6; 2 restore 0; 01 delete 6; 2 mirror 0", "6", true),
     ] {
         assert_eq!(Family::play(sequence).items(2).contains(item), expected, "{sequence}");
     }

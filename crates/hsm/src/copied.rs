@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::succession::Succession;
 use super::{Material, PasswordHash, QuorumKey, Record};
 use protocol::attribute::Attributes;
 use protocol::compare::Stamps;
@@ -94,9 +95,8 @@ pub struct CopiedUser {
     pub stamps: Stamps,
     #[serde(skip)]
     pub life: Life,
-    /// The dots with which the source's cluster has ended the shares of earlier CUs of this name.
     #[serde(skip)]
-    pub ended_shares: Dots,
+    pub succession: Succession,
 }
 
 /// The serialized form. Only earlier releases wrote the variants before the last three.
@@ -110,7 +110,7 @@ enum Encoded {
     KeyWithWithdrawn { key: CopiedKey, properties: KeyProperties, withdrawn: Vec<Right>, has_encrypted: bool },
     StampedUser(CopiedUser, Stamps),
     Key { key: CopiedKey, properties: KeyProperties, past: CopiedPast, has_encrypted: bool },
-    User { stamps: Stamps, life: Life, ended_shares: Dots, user: CopiedUser },
+    User { stamps: Stamps, life: Life, succession: Succession, user: CopiedUser },
     Deletions(Vec<(KeyRef, Record)>),
 }
 
@@ -123,12 +123,9 @@ impl From<CopiedObject> for Encoded {
                 has_encrypted: key.has_encrypted,
                 key,
             },
-            CopiedObject::User(user) => Self::User {
-                stamps: user.stamps,
-                life: user.life,
-                ended_shares: user.ended_shares.clone(),
-                user,
-            },
+            CopiedObject::User(user) => {
+                Self::User { stamps: user.stamps, life: user.life, succession: user.succession.clone(), user }
+            }
             CopiedObject::Deletions(tombstones) => Self::Deletions(tombstones),
         }
     }
@@ -149,8 +146,8 @@ impl From<Encoded> for CopiedObject {
                 return Self::Key(CopiedKey { properties, has_encrypted, ..key });
             }
             Encoded::Deletions(tombstones) => return Self::Deletions(tombstones),
-            Encoded::User { stamps, life, ended_shares, user } => {
-                return Self::User(CopiedUser { stamps, life, ended_shares, ..user });
+            Encoded::User { stamps, life, succession, user } => {
+                return Self::User(CopiedUser { stamps, life, succession, ..user });
             }
             Encoded::StampedUser(user, stamps) => return Self::User(CopiedUser { stamps, ..user }),
             Encoded::UnstampedUser(user) => return Self::User(user),

@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Context, CopiedUser, Event, User};
+use super::{Context, Event, User};
 use protocol::direction::{Account, Life, Planned};
 use protocol::dots::{ChangeContext, Dots};
 use protocol::user::{UserId, UserType};
@@ -115,15 +115,6 @@ impl Context<'_> {
             events.push(Event::SharesEnded { name, dots });
         }
         events
-    }
-
-    /// Returns whether a copy that replaces the user `present` would get shares that were given to a deleted namesake.
-    pub(crate) fn would_inherit_shares(&self, copied: &CopiedUser, present: UserId) -> bool {
-        let present = self.hsm.lives.of(present);
-        let name = Account::new(copied.user_type, &copied.name).name;
-        present.identity != copied.life.identity
-            && copied.ended_shares.latest_stamp() > present.stamp
-            && self.hsm.records.loses_share_by(&name, &copied.ended_shares)
     }
 
     /// Returns the life of a user after a copy, which has the life `copied`. `present` is the same user on this HSM.

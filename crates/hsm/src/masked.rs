@@ -71,7 +71,6 @@ impl Decide for ExtractUser {
     fn decide(&self, context: &Context<'_>) -> RuleResult<MaskedObject> {
         let user = context.hsm.users.get(&self.id).ok_or(Refusal::NoSuchUser)?;
         check_manageable(user.user_type)?;
-        let ended_shares = context.hsm.records.ended_shares(&user.name.folded());
         let copied = CopiedUser {
             user_type: user.user_type,
             name: user.name.as_str().to_owned(),
@@ -79,10 +78,7 @@ impl Decide for ExtractUser {
             quorum_key: user.quorum_key.clone(),
             stamps: context.hsm.stamps_of(self.id),
             life: context.hsm.lives.of(self.id),
-            ended_shares: ended_shares
-                .filter(|_| user.user_type == UserType::Cu)
-                .cloned()
-                .unwrap_or_default(),
+            succession: context.hsm.succession_of(user),
         };
         masked(CopiedObject::User(copied), context.env)
     }
@@ -157,7 +153,7 @@ impl Decide for InsertUser {
         let CopiedObject::User(copied) = unmasked(&self.object, context.env)? else {
             return Err(Refusal::MaskedObjectInvalid.into());
         };
-        let CopiedUser { user_type, name, password, quorum_key, stamps, life, ended_shares } = copied.clone();
+        let CopiedUser { user_type, name, password, quorum_key, stamps, life, .. } = copied.clone();
 
         check_manageable(user_type)?;
         let found = context.hsm.find_user(user_type, &name);
@@ -184,8 +180,9 @@ impl Decide for InsertUser {
 
         let differences = context.user_differences((id, present), copied);
         // An equal user keeps her identity for as long as she has a share that her successor must not get.
-        let inherits = context.would_inherit_shares(copied, id);
-        let new_life = (life != context.hsm.lives.of(id) && !inherits).then_some(Event::LifeSet { id, life });
+        let inheritance = context.hsm.inheritance(copied, id);
+        let new_life = (life != context.hsm.lives.of(id) && inheritance.is_none())
+            .then_some(Event::LifeSet { id, life });
         match self.existing {
             _ if differences.is_empty() => {
                 Ok(Accepted::new(InsertOutcome::Equal(id), Vec::from_iter(new_life)))
@@ -195,9 +192,6 @@ impl Decide for InsertUser {
             }
             OnConflict::Refuse => Err(Refusal::CopyDiffers.into()),
             OnConflict::Replace if context.hsm.has_session(id, None) => Err(Refusal::UserIsLoggedIn.into()),
-            OnConflict::Replace if inherits && context.hsm.keys_needing(id).next().is_some() => {
-                Err(Refusal::KeyQuorumNeedsUser.into())
-            }
             OnConflict::Replace => {
                 let mut events = vec![
                     Event::PasswordChanged { id, user_type, password },
@@ -205,9 +199,9 @@ impl Decide for InsertUser {
                     Event::CredentialsStamped { id, stamps },
                     Event::LifeSet { id, life },
                 ];
-                events.extend(
-                    inherits.then_some(Event::SharesEnded { name: account.name, dots: ended_shares }),
-                );
+                if let Some(inheritance) = inheritance {
+                    events.extend(inheritance.events(context.hsm, id)?);
+                }
                 Ok(Accepted::new(InsertOutcome::Replaced(id), events))
             }
         }

@@ -230,12 +230,27 @@ fn a_successor_inherits_no_share_that_could_return_from_the_clone() {
 }
 
 #[test]
+fn a_successor_keeps_what_was_shared_with_her_again() {
+    let family = Family::start();
+    key_tool(&family.clusters[0].config(), "alice", "genSymKey -t 31 -s 32 -l ended -u 4").with_code(0);
+    family.play("server 0\nsyncHSM all").with_code(0);
+    key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
+    family.administer(0, "deleteUser CU bob\ncreateUser CU bob crypto456").with_code(0);
+    family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
+
+    for _ in 0..2 {
+        family.play("server 0\nsyncHSM all -delete\nexit\ncompareHSM").with_code(0);
+    }
+}
+
+#[test]
 fn a_successor_whose_copy_fails_leaves_her_keys_to_nobody() {
     let family = with_successor("crypto456");
     family.play_on(0, ALICE, "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
-    let mut application = Process::start(&mut console(&[utf8(&family.clusters[1].config())]));
+    // The deleted user is logged in on only one member, to which the other would replicate the key.
+    let mut application = Process::start(&mut console(&[utf8(&family.config_of(3))]));
     application.send("loginHSM CU bob crypto123\n");
-    application.wait_for("loginHSM success on server 1");
+    application.wait_for("loginHSM success");
 
     let output = family.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
     assert!(output.contains("Key 6: one of its users is another user of that name"), "{output}");

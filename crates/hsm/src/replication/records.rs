@@ -125,19 +125,14 @@ impl Records {
 
     /// Returns whether any key would still be shared with the CU of this name after a withdrawal with these dots.
     pub(crate) fn has_share_after(&self, name: &str, withdrawal: &Dots) -> bool {
-        self.shares(name).into_iter().any(|dots| !dots.joined(withdrawal).is_open())
+        self.shares(name).into_iter().any(|(_, dots)| !dots.joined(withdrawal).is_open())
     }
 
-    /// Returns whether a withdrawal with these dots would end any share of the CU of this name.
-    pub(crate) fn loses_share_by(&self, name: &str, withdrawal: &Dots) -> bool {
-        self.shares(name).into_iter().any(|dots| dots.joined(withdrawal).is_open())
-    }
-
-    /// Returns the dots of each share that the CU of this name holds.
-    fn shares(&self, name: &str) -> Vec<Dots> {
+    /// Returns each key that is shared with the CU of this name, with the dots of that share.
+    pub(crate) fn shares(&self, name: &str) -> Vec<(KeyRef, Dots)> {
         let share = Right::Share(name.to_owned());
         let holding = self.knowing(name).filter(|(_, record)| record.holds(&share));
-        holding.map(|(_, record)| self.dots(record, &share)).collect()
+        holding.map(|(key, record)| (key, self.dots(record, &share))).collect()
     }
 
     /// Returns the change that inserts a key with exactly these rights. `brought` has the insertion's dots, and the

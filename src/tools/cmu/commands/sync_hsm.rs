@@ -342,7 +342,7 @@ impl SyncRun<'_, '_> {
         }
 
         let Ok(inventories) = self.compare_servers() else { return Vec::new() };
-        warn_of_renumbered_users(self.session, &inventories, plans);
+        warn_of_renumbered_users(self.session, &inventories, plans, results);
         self.plans(&inventories)
     }
 

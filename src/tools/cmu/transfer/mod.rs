@@ -128,13 +128,14 @@ pub(super) async fn execute_plans(
 
     // A destination that was lost while the users were copied gets no keys.
     let mut keys: Vec<_> = plans.iter().map(key_copies).collect();
-    for ((plan, users), keys) in plans.iter().zip(&users).zip(&mut keys) {
+    for (keys, users) in keys.iter_mut().zip(&users) {
         keys.lost.clone_from(&users.lost);
-        // If a successor has not arrived, her keys would go to her deleted namesake.
-        for (id, _) in &users.failed {
-            for handle in plan.successors.get(id).into_iter().flatten() {
-                keys.leave_out(*handle, "one of its users is another user of that name on the destination");
-            }
+    }
+    for (plan, users) in plans.iter().zip(&users) {
+        let members = clusters.iter().find(|members| members.contains(&plan.destination));
+        let is_fellow = |number| number == plan.destination || members.is_some_and(|it| it.contains(&number));
+        for keys in keys.iter_mut().filter(|keys| is_fellow(keys.number)) {
+            hold_back_keys_of_successors(plan, users, keys);
         }
     }
     if source_failure.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
@@ -149,6 +150,20 @@ pub(super) async fn execute_plans(
         ..TransferResult::from_results(plan, users, keys)
     });
     Ok((results.collect(), source_failure))
+}
+
+/// Leaves out the keys of each successor who has not reached the plan's destination, because they would go to her
+/// deleted namesake there. Call this for each member of that cluster, since keys replicate.
+fn hold_back_keys_of_successors(
+    plan: &CopyPlan,
+    users: &Destination<UserId>,
+    keys: &mut Destination<KeyHandle>,
+) {
+    let missing =
+        plan.successors.iter().filter(|(id, _)| !users.copied.contains(id) && !users.equal.contains(id));
+    for handle in missing.flat_map(|(_, handles)| handles) {
+        keys.leave_out(*handle, "one of its users is another user of that name in the destination's cluster");
+    }
 }
 
 /// Copies the plans' [equal users](CopyPlan::equal_users). A failure is not reported, because the servers do not differ

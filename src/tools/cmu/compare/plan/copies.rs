@@ -72,7 +72,7 @@ impl Planner<'_> {
         if is_successor && self.uses_surplus_key(name) {
             return Err(conflict(
                 "a deleted namesake has keys on the destination that the source lacks: use syncHSM -delete, or \
-                 syncUser to hand them over",
+                 syncUser, which hands over those that she owns, and ends her shares",
             ));
         }
         if self.is_registered_key_taken(name, details) {
