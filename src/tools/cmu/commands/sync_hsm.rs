@@ -342,7 +342,10 @@ impl SyncRun<'_, '_> {
         }
 
         let Ok(inventories) = self.compare_servers() else { return Vec::new() };
-        warn_of_renumbered_users(self.session, &inventories, plans, results);
+        warn_of_renumbered_users(self.session, &inventories, plans, |destination, name| {
+            let results = results.iter().filter(|result| result.destination == destination);
+            results.flat_map(|result| &result.failed_users).any(|(failed, _)| failed == name)
+        });
         self.plans(&inventories)
     }
 

@@ -11,7 +11,6 @@ use crate::tools::advice::{
     SECOND_FACTOR_OPTION, WHO_SIGNS, explain_remaining_differences, remaining_differences, stays_locked,
 };
 use crate::tools::cmu::Session;
-use crate::tools::cmu::transfer::TransferResult;
 use protocol::amendment::InspectKey;
 use protocol::key::KeyHandle;
 use protocol::masked::InsertOutcome;
@@ -96,12 +95,11 @@ pub(in crate::tools::cmu) fn warn_of_renumbered_users(
     session: &mut Session<'_>,
     inventories: &Inventories,
     plans: &[CopyPlan],
-    results: &[TransferResult],
+    has_failed: impl Fn(usize, &Name) -> bool,
 ) {
-    for (plan, result) in plans.iter().zip(results) {
+    for plan in plans {
         let Some(to) = inventories.of(plan.destination) else { continue };
-        let has_failed = |name| result.failed_users.iter().any(|(failed, _)| failed == name);
-        let copies = plan.users.iter().filter(|(_, name, _)| !has_failed(name));
+        let copies = plan.users.iter().filter(|(_, name, _)| !has_failed(plan.destination, name));
         let copies = copies.filter_map(|(id, name, _)| Some((name, *id, to.users.get(name)?.id)));
         let mut renumbered = copies.filter(|(_, original_id, id)| id != original_id);
         if let Some((name, original_id, id)) = renumbered.next() {
