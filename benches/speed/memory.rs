@@ -4,7 +4,7 @@
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::process::Stdio;
+use std::process::{Command, Output, Stdio};
 use std::thread;
 use std::time::Duration;
 
@@ -55,19 +55,24 @@ fn measure(keys: usize) -> Peaks {
     let destination = start(&hsms, 1);
     let mut console = hsms.console();
     console.arg("--yes").args(["-c", &format!("loginHSM CO admin {PASSWORD}")]);
-    console.args(["-c", "server 0", "-c", "syncHSM 1"]).stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut console = console.spawn().unwrap();
-    let mut most = 0;
-    while console.try_wait().unwrap().is_none() {
-        most = peak(console.id()).unwrap_or(most);
-        thread::sleep(Duration::from_millis(1));
-    }
-    let copied = console.wait_with_output().unwrap();
+    console.args(["-c", "server 0", "-c", "syncHSM 1"]);
+    let (most, copied) = run_for_peak(&mut console);
     assert!(String::from_utf8_lossy(&copied.stdout).contains("syncHSM success\n"), "{copied:?}");
     let [source, mut copy] = [source, destination].map(|hsm| (peak(hsm.0.id()).unwrap(), hsm));
     copy.1.stop();
     let started = peak(start(&hsms, 1).0.id()).unwrap();
     Peaks { console: most, source: source.0, destination: copy.0, started }
+}
+
+/// Runs a command, and returns its peak resident memory in kilobytes, and its output.
+pub(crate) fn run_for_peak(command: &mut Command) -> (u64, Output) {
+    let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut most = 0;
+    while process.try_wait().unwrap().is_none() {
+        most = peak(process.id()).unwrap_or(most);
+        thread::sleep(Duration::from_millis(1));
+    }
+    (most, process.wait_with_output().unwrap())
 }
 
 fn start(hsms: &Hsms, node: u8) -> Background {

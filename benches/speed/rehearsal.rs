@@ -1,4 +1,5 @@
-//! Times a rehearsal from start to exit, including its report, and the lookup of a label on full HSMs.
+//! Times a rehearsal from start to exit, including its report, and the lookup of a label on full HSMs. Also measures the
+//! memory of a backup.
 
 use std::fs;
 
@@ -6,6 +7,7 @@ use protocol::key::{MAX_KEYS, Template};
 use tokio::runtime::Runtime;
 
 use super::hsms::{Hsms, PASSWORD, add_keys, session};
+use super::memory::run_for_peak;
 use super::process::run;
 use super::rounds::{Comparison, Row, time_each};
 use super::subject;
@@ -24,9 +26,22 @@ pub(crate) fn compare() -> Vec<Row> {
     copy_keys();
     let small = rehearsal(&hsms, "a rehearsal on three small HSMs, start to exit");
 
+    let small_backup = backup_peak(&hsms, "small.backup");
+
     runtime.block_on(add_keys(&hsms, MAX_KEYS - 1, &Template::default()));
     copy_keys();
-    vec![small, rehearsal(&hsms, "a rehearsal on three HSMs with 16,666 keys, start to exit"), label(&hsms)]
+    let full = rehearsal(&hsms, "a rehearsal on three HSMs with 16,666 keys, start to exit");
+    let what = "peak memory of a backup of three HSMs with 16,666 keys";
+    let memory = Comparison { what, peer: "with one key", budget: None, rounds: 1 };
+    vec![small, full, memory.sized(backup_peak(&hsms, "full.backup"), small_backup), label(&hsms)]
+}
+
+fn backup_peak(hsms: &Hsms, name: &str) -> u64 {
+    let mut backup = subject::program("hsmd");
+    let (peak, ended) =
+        run_for_peak(backup.arg("backup").arg(hsms.path().join("cluster")).arg(hsms.path().join(name)));
+    assert!(ended.status.success(), "{ended:?}");
+    peak
 }
 
 fn rehearsal(hsms: &Hsms, what: &'static str) -> Row {

@@ -71,6 +71,12 @@ impl UserDrift {
         standings.all(|(_, standing)| standing == Standing::Ahead)
     }
 
+    /// Returns whether a member has a user.
+    #[must_use]
+    pub fn has(&self, member: usize, account: &Account) -> bool {
+        self.credentials.get(member).is_some_and(|users| users.contains_key(account))
+    }
+
     fn standing(&self, account: &Account, one: usize, other: usize) -> Option<Standing> {
         let credentials = |member: usize| self.credentials.get(member)?.get(account);
         let fate = |holder| {
@@ -126,9 +132,10 @@ impl Hsm {
     pub fn differing_accounts(&self, other: &Self) -> BTreeSet<String> {
         let mut names = BTreeSet::new();
         for (one, other) in [(self, other), (other, self)] {
+            let by_account = BTreeMap::from_iter(other.users.values().map(|user| (user.account(), user)));
             let is_on_other = |user: &User| {
-                let found = other.find_user(user.user_type, user.name.as_str());
-                found.is_ok_and(|(_, it)| it.password == user.password && it.quorum_key == user.quorum_key)
+                let found = by_account.get(&user.account());
+                found.is_some_and(|it| it.password == user.password && it.quorum_key == user.quorum_key)
             };
             let differing = one.users.values().filter(|user| !is_on_other(user));
             names.extend(differing.map(|user| format!("{}({})", user.name.as_str(), user.user_type)));

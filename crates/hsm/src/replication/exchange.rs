@@ -187,6 +187,20 @@ impl Hsm {
         keys.filter(is_behind).map(|key| key.handle).collect()
     }
 
+    /// Returns a hash of the records of the existing keys, and of the deleted users. If two members have the same hash,
+    /// neither is [behind](Self::keys_behind) the other.
+    #[must_use]
+    pub fn keys_hash(&self) -> Option<[u8; 32]> {
+        self.records.hash_without_tombstones()
+    }
+
+    /// Returns this HSM without its keys and their records, which take most of its memory. The result serves only to
+    /// compare users, settings and certificates.
+    #[must_use]
+    pub fn without_keys(&self) -> Self {
+        Self { keys: self.keys.emptied(), records: self.records.without_keys(), ..self.clone() }
+    }
+
     /// Returns the events that take one offer. If the key cannot be taken now, `outcome` gets the reason instead.
     fn take(&self, offered: OfferedKey<CopiedKey>, outcome: &mut ReplicationOutcome) -> Vec<Event> {
         let OfferedKey { reference, record, owner, key } = offered;

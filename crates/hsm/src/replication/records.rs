@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::recent::{Recent, under};
 use super::record::{DeletedUsers, Record};
+use crate::hash::sha256_of;
 use crate::{Hsm, Key};
 use protocol::dots::{Dot, Dots};
 use protocol::key::KeyHandle;
@@ -46,6 +47,15 @@ impl Records {
     /// Returns the identity and the record of the token key under a handle.
     pub(crate) fn entry(&self, handle: KeyHandle) -> Option<([u8; 16], &Record)> {
         self.existing.get(&handle).map(|(identity, record)| (*identity, record.as_ref()))
+    }
+
+    pub(super) fn hash_without_tombstones(&self) -> Option<[u8; 32]> {
+        sha256_of(&(&self.existing, &self.deleted_users))
+    }
+
+    /// Returns the records of the deleted users alone.
+    pub(super) fn without_keys(&self) -> Self {
+        Self { deleted_users: self.deleted_users.clone(), ..Self::default() }
     }
 
     /// Returns the token key under a handle, with its identity.

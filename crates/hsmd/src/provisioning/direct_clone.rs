@@ -12,7 +12,7 @@ use super::foreign_hsms::foreign_directories;
 use super::init::{InitError, MAX_NODES, NewCluster, Options};
 use super::placement::{Neighbours, new_clone, sockets};
 use super::relatives::relatives;
-use super::source::{self, Candidate, SourceError};
+use super::source::{self, SourceError};
 use crate::storage::directory::{
     DirectoryError, SETTINGS, hsm_directories, member_number, read_removed, read_settings,
 };
@@ -73,8 +73,7 @@ pub fn create(source: &Path, dir: &Path, new: &NewClone) -> Result<Vec<Member>, 
     let listeners = hsms.iter().filter_map(|hsm| Some(read_settings(hsm).ok()?.listen)).collect();
     let foreign = foreign_directories(source, &hsms, &read_removed(source)?);
     hsms.retain(|hsm| !foreign.contains(hsm));
-    let Some(Candidate { mut backup, defect, .. }) = source::whole(&hsms, "give its directory as SOURCE")?
-    else {
+    let Some((mut backup, defect)) = source::whole(&hsms, "give its directory as SOURCE")? else {
         return Err(CloneError::NotInitialized(source.to_owned()));
     };
     if let Some(defect) = defect {

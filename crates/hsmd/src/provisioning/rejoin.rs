@@ -83,7 +83,7 @@ fn sibling(path: &Path, own: &HsmDirectory) -> Result<Option<Backup>, RejoinErro
     let name = read_cluster_name(path)?;
     let mut siblings = numbered_directories(&path.join("..")).unwrap_or_default();
     siblings.retain(|sibling| read_cluster_name(sibling).is_ok_and(|other| other == name));
-    let source = source::whole(&siblings, NAME_MEMBER)?.map(|source| source.backup);
+    let source = source::whole(&siblings, NAME_MEMBER)?.map(|(backup, _)| backup);
     // The settings may list members whose directories are elsewhere. Those members may have users even if no member
     // here has, so a zeroized HSM must not go on without an activated source. `max(1)` counts this HSM if `siblings` is
     // empty.

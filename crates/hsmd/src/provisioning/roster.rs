@@ -124,7 +124,7 @@ pub fn add(cluster: &Path, new: &NewMember) -> Result<MembershipChange, RosterEr
     let read_source = || match &new.source {
         Some(source) => Ok(source::named_member(source, first)?),
         None => source::whole(&others, NAME_MEMBER)?
-            .map(|source| source.backup)
+            .map(|(backup, _)| backup)
             .ok_or_else(|| RosterError::NotInitialized(cluster.to_owned())),
     };
     let template = read_source()?;

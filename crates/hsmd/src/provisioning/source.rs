@@ -10,7 +10,9 @@ use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use super::backup::{Backup, BackupDefect, BackupError, read_hsm};
+use bytes::Bytes;
+
+use super::backup::{Backup, BackupDefect, BackupError, PackedHsm, read_hsm};
 use crate::serving::socket::is_served;
 use crate::storage::directory::{CSR, DirectoryError, read_cluster_name};
 use hsm::{Hsm, UserDrift};
@@ -19,7 +21,7 @@ use hsm::{Hsm, UserDrift};
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Candidate {
     pub directory: PathBuf,
-    pub backup: Backup,
+    pub backup: Backup<PackedHsm>,
     pub defect: Option<BackupDefect>,
     is_running: bool,
 }
@@ -70,21 +72,38 @@ const MAX_NAMED: usize = 8;
 
 impl Candidate {
     /// Describes the backup of the member in `directory`.
-    #[must_use]
-    pub fn new(directory: &Path, backup: Backup) -> Self {
-        let is_running = is_served(directory).unwrap_or_default();
-        Self { directory: directory.to_owned(), defect: backup.verify().err(), backup, is_running }
+    ///
+    /// # Errors
+    ///
+    /// Fails if the HSM cannot be encoded.
+    pub fn new(directory: &Path, backup: Backup) -> Result<Self, BackupError> {
+        Self::with_snapshot(directory, backup, None)
     }
 
-    /// Reads members, all at the same time, so that few changes fall between the readings.
+    /// Reads members. Those that run are all asked at the same time, so that few changes fall between their snapshots.
+    /// To save memory, the members are then decoded one after the other.
     #[must_use]
     pub fn read_all(directories: &[PathBuf]) -> Vec<Result<Self, BackupError>> {
-        let read = |directory: &Path| Ok(Self::new(directory, Backup::of(directory)?));
-        thread::scope(|scope| {
-            let readers = Vec::from_iter(directories.iter().map(|it| scope.spawn(move || read(it))));
+        let snapshots: Vec<_> = thread::scope(|scope| {
+            let readers =
+                Vec::from_iter(directories.iter().map(|it| scope.spawn(|| Backup::snapshot_of(it))));
             let results = readers.into_iter().map(thread::ScopedJoinHandle::join);
             results.map(|result| result.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
-        })
+        });
+        let decode = |directory: &Path, snapshot: Option<Bytes>| {
+            Self::with_snapshot(directory, Backup::of_snapshot(directory, snapshot.as_ref())?, snapshot)
+        };
+        directories.iter().zip(snapshots).map(|(directory, snapshot)| decode(directory, snapshot?)).collect()
+    }
+
+    fn with_snapshot(directory: &Path, backup: Backup, snapshot: Option<Bytes>) -> Result<Self, BackupError> {
+        let is_running = is_served(directory).unwrap_or_default();
+        let defect = backup.verify().err();
+        Ok(Self { directory: directory.to_owned(), defect, backup: backup.pack(snapshot)?, is_running })
+    }
+
+    fn without_keys(&self) -> &Hsm {
+        &self.backup.hsm.without_keys
     }
 
     fn is_restorable(&self) -> bool {
@@ -92,17 +111,20 @@ impl Candidate {
     }
 
     /// Returns the lines about the keys and certificates that this member has missed.
-    fn missed(&self, members: &[(PathBuf, Hsm)]) -> Vec<String> {
+    fn missed(&self, members: &[(PathBuf, PackedHsm)]) -> Vec<String> {
         let own = self.directory.display();
         let mut lines = Vec::new();
         for (directory, other) in members.iter().filter(|(directory, _)| *directory != self.directory) {
             let other_name = directory.display();
-            let keys = self.backup.hsm.keys_behind(other);
-            if !keys.is_empty() {
-                let noun = if keys.len() == 1 { "key" } else { "keys" };
-                lines.push(format!("{own} has missed what {other_name} did to {noun} {}", named(keys)));
+            match self.backup.hsm.keys_behind(other) {
+                Ok(keys) if keys.is_empty() => {}
+                Ok(keys) => {
+                    let noun = if keys.len() == 1 { "key" } else { "keys" };
+                    lines.push(format!("{own} has missed what {other_name} did to {noun} {}", named(keys)));
+                }
+                Err(error) => lines.push(format!("{own} cannot be compared with {other_name}: {error}")),
             }
-            if self.backup.hsm.is_behind_in_certificates(other) {
+            if self.without_keys().is_behind_in_certificates(&other.without_keys) {
                 lines.push(format!("{own} has missed a change of certificates on {other_name}"));
             }
         }
@@ -124,7 +146,7 @@ pub fn choose(mut candidates: Vec<Candidate>) -> Option<Choice> {
         }
         thread::sleep(pause);
         for candidate in candidates.iter_mut().filter(|candidate| candidate.is_running) {
-            if let Ok(hsm) = read_hsm(&candidate.directory) {
+            if let Ok(hsm) = read_hsm(&candidate.directory).and_then(|hsm| PackedHsm::new(&hsm, None)) {
                 candidate.backup.hsm = hsm;
             }
         }
@@ -135,12 +157,12 @@ pub fn choose(mut candidates: Vec<Candidate>) -> Option<Choice> {
 }
 
 /// Returns the position of the best candidate, and the lines of its gaps.
-fn best(candidates: &[Candidate], due: &[(PathBuf, Hsm)]) -> Option<(usize, Vec<String>)> {
+fn best(candidates: &[Candidate], due: &[(PathBuf, PackedHsm)]) -> Option<(usize, Vec<String>)> {
     let latest =
-        candidates.iter().min_by_key(|it| Reverse((it.backup.hsm.accounts_changed(), it.is_running)))?;
+        candidates.iter().min_by_key(|it| Reverse((it.without_keys().accounts_changed(), it.is_running)))?;
     let newest = with_newest_users(candidates);
     let gravest_drawbacks = |(index, it): &(usize, &Candidate)| {
-        let differs_from_latest = !it.backup.hsm.differing_accounts(&latest.backup.hsm).is_empty();
+        let differs_from_latest = !it.without_keys().differing_accounts(latest.without_keys()).is_empty();
         [!it.is_restorable(), !newest.contains(index), differs_from_latest]
     };
     let least = candidates.iter().enumerate().map(|it| gravest_drawbacks(&it)).min()?;
@@ -162,7 +184,7 @@ fn best(candidates: &[Candidate], due: &[(PathBuf, Hsm)]) -> Option<(usize, Vec<
 
     let differing = if newest.contains(&index) { Hsm::differing_settings } else { Hsm::differing_accounts };
     for other in candidates {
-        let accounts = differing(&source.backup.hsm, &other.backup.hsm);
+        let accounts = differing(source.without_keys(), other.without_keys());
         if !accounts.is_empty() {
             let [one, other] = [source, other].map(|it| it.directory.display());
             lines.push(format!("{one} and {other} differ in {}", named(accounts)));
@@ -174,7 +196,7 @@ fn best(candidates: &[Candidate], due: &[(PathBuf, Hsm)]) -> Option<(usize, Vec<
 /// Returns the positions of the candidates whose users are, by their stamps, at least as new as every other's. No member
 /// is right about users merely by having more of them: an extra user may be a missed deletion.
 fn with_newest_users(candidates: &[Candidate]) -> Vec<usize> {
-    let hsms = || candidates.iter().map(|candidate| &candidate.backup.hsm);
+    let hsms = || candidates.iter().map(Candidate::without_keys);
     let are_equal = hsms().map(Hsm::users_hash).collect::<BTreeSet<_>>().len() < 2;
     let drift = (!are_equal).then(|| UserDrift::of(hsms().map(Hsm::accounts)));
     (0..candidates.len()).filter(|index| drift.as_ref().is_none_or(|drift| drift.is_newest(*index))).collect()
@@ -189,9 +211,12 @@ pub(super) fn named_member(member: &Path, own: &Path) -> Result<Backup, SourceEr
     Ok(backup)
 }
 
-/// Returns a whole member among these directories, or `None` if none is initialized. `naming` tells the operator how to
-/// name a member instead.
-pub(super) fn whole(members: &[PathBuf], naming: &'static str) -> Result<Option<Candidate>, SourceError> {
+/// Returns the backup of a whole member among these directories, with its defect, or `None` if no member is
+/// initialized. `naming` tells the operator how to name a member instead.
+pub(super) fn whole(
+    members: &[PathBuf],
+    naming: &'static str,
+) -> Result<Option<(Backup, Option<BackupDefect>)>, SourceError> {
     // An HSM has a CSR only until it is initialized.
     let initialized = Vec::from_iter(members.iter().filter(|member| !member.join(CSR).exists()).cloned());
     let candidates = match Candidate::read_all(&initialized).into_iter().collect() {
@@ -201,7 +226,8 @@ pub(super) fn whole(members: &[PathBuf], naming: &'static str) -> Result<Option<
     };
     match choose(candidates) {
         Some(Choice { gaps: Some(gaps), .. }) => Err(SourceError::NotWhole { gaps, naming }),
-        choice => Ok(choice.map(|choice| choice.source)),
+        Some(Choice { source, .. }) => Ok(Some((source.backup.unpack()?, source.defect))),
+        None => Ok(None),
     }
 }
 

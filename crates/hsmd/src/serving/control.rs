@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -124,7 +125,8 @@ async fn handle(
 ) -> Option<Response> {
     let mut afterwards = None;
     let bytes = match request {
-        ControlRequest::Snapshot => encode(&store::snapshot(&engine.snapshot().await?).ok()?),
+        // A `Vec` would have the same encoding, but is encoded one byte at a time.
+        ControlRequest::Snapshot => encode(&Bytes::from(store::snapshot(&engine.snapshot().await?).ok()?)),
         ControlRequest::Unlock(user) => {
             encode(&engine.transact(move |hsm, now| hsm.unlock(&user, now)).await)
         }

@@ -198,7 +198,7 @@ impl Core {
         }
 
         let read = |(directory, snapshot): (PathBuf, _)| {
-            Some(Candidate::new(&directory, backup_of(&directory, snapshot).ok()?))
+            Candidate::new(&directory, backup_of(&directory, snapshot).ok()?).ok()
         };
         let choice = blocking(move || Ok(source::choose(members.into_iter().filter_map(read).collect())));
         let Ok(Some(Choice { source, gaps, .. })) = choice.await else {

@@ -5,11 +5,13 @@
 //! an HSM with all keys and passwords.
 
 mod earlier;
+mod packed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -29,11 +31,13 @@ use hsm::Hsm;
 use wire::anchor::Anchor;
 use wire::{certificate, pem_file};
 
-/// The contents of a backup.
+pub use packed::PackedHsm;
+
+/// The contents of a backup. `State` is [`Hsm`] or [`PackedHsm`].
 #[expect(missing_docs, reason = "the types are self-explanatory")]
-pub struct Backup {
+pub struct Backup<State = Hsm> {
     /// The HSM as of its last acknowledged change.
-    pub hsm: Hsm,
+    pub hsm: State,
     pub settings: Settings,
     /// The files that a clone shares with its source, by name: the cluster's key and certificates, and the key of the
     /// clone family, which consists of a cluster and all its clones. If the setting `client_ca` is a relative path,
@@ -49,7 +53,7 @@ pub struct Backup {
 /// separately, so this format need not change with them. Since release 2.0.0, the backup's Unix time follows.
 #[derive(Serialize, Deserialize)]
 struct Content {
-    snapshot: Zeroizing<Vec<u8>>,
+    snapshot: Bytes,
     settings: String,
     files: BTreeMap<String, Zeroizing<Vec<u8>>>,
     master: Zeroizing<Vec<u8>>,
@@ -81,6 +85,8 @@ pub enum BackupError {
     Sealed { backup: PathBuf, key: PathBuf },
     #[error("{}: the keys in the backup cannot be decrypted", .0.display())]
     Keys(PathBuf),
+    #[error("the HSM's state cannot be converted to or from a snapshot")]
+    Snapshot,
     #[error(transparent)]
     Crypto(#[from] CryptoError),
 }
@@ -140,6 +146,11 @@ impl Backup {
     ///
     /// Fails if a running HSM does not respond, or the directory cannot be read.
     pub fn of(directory: &Path) -> Result<Self, BackupError> {
+        Self::of_snapshot(directory, Self::snapshot_of(directory)?.as_ref())
+    }
+
+    /// Checks that a directory can be backed up, and returns the snapshot of its HSM if that is running.
+    pub(super) fn snapshot_of(directory: &Path) -> Result<Option<Bytes>, BackupError> {
         // The directory must be that of one HSM, not that of a cluster.
         if hsm_directories(directory)?.as_slice() != [directory] {
             return Err(DirectoryError::Cluster(directory.to_owned()).into());
@@ -147,7 +158,13 @@ impl Backup {
         if directory.join(CSR).exists() {
             return Err(BackupError::NotInitialized(directory.to_owned()));
         }
-        Self::with(directory, read_hsm(directory)?)
+        request_snapshot(directory)
+    }
+
+    /// Completes a backup from the result of [`snapshot_of`](Self::snapshot_of).
+    pub(super) fn of_snapshot(directory: &Path, snapshot: Option<&Bytes>) -> Result<Self, BackupError> {
+        let hsm = snapshot.map_or_else(|| read_hsm(directory), |it| decode_response(directory, it))?;
+        Self::with(directory, hsm)
     }
 
     /// Creates a backup from the files in an HSM's directory and from `hsm`, the state of that HSM.
@@ -174,15 +191,7 @@ impl Backup {
     ///
     /// Fails if the backup already exists, or a file cannot be written.
     pub fn write(&self, backup: &Path, key: &Path) -> Result<(), BackupError> {
-        if backup.exists() {
-            return Err(WriteError::Exists(backup.to_owned()).into());
-        }
-        let secret = read_or_create_key(key)?;
-        let plaintext = self.encode().ok_or(CryptoError)?;
-        let magic = if files::rehearsal::is_active() { REHEARSED } else { MAGIC };
-        let sealed = vault::seal_with(&secret, magic, &plaintext)?;
-        // If this write fails, keep even a new key file: another process may just have made a backup with it.
-        Ok(write_new(backup, &[magic.as_slice(), &sealed].concat())?)
+        self.write_with(encode_snapshot(&self.hsm)?, backup, key)
     }
 
     /// Reads a backup, and [verifies](Self::verify) that it can be restored, but accepts invalid certificates. The
@@ -260,17 +269,6 @@ impl Backup {
         }
     }
 
-    fn encode(&self) -> Option<Zeroizing<Vec<u8>>> {
-        let Self { hsm, settings, files, made, master } = self;
-        let content = Content {
-            snapshot: Zeroizing::new(store::snapshot(hsm).ok()?),
-            settings: serde_json::to_string(settings).ok()?,
-            files: files.clone(),
-            master: master.clone(),
-        };
-        postcard::to_vec(&(content, made.map(OffsetDateTime::unix_timestamp))).map(Zeroizing::new).ok()
-    }
-
     fn decode(plaintext: &[u8]) -> Option<Self> {
         let (Content { snapshot, settings, files, master }, rest) =
             postcard::take_from_bytes(plaintext).ok()?;
@@ -325,19 +323,57 @@ impl Backup {
     }
 }
 
+impl<State> Backup<State> {
+    /// Writes the backup, with `snapshot` as its HSM.
+    fn write_with(&self, snapshot: Bytes, backup: &Path, key: &Path) -> Result<(), BackupError> {
+        if backup.exists() {
+            return Err(WriteError::Exists(backup.to_owned()).into());
+        }
+        let secret = read_or_create_key(key)?;
+        let magic = if files::rehearsal::is_active() { REHEARSED } else { MAGIC };
+        let sealed = vault::seal_with(&secret, magic, &self.encode(snapshot).ok_or(CryptoError)?)?;
+        // If this write fails, keep even a new key file: another process may just have made a backup with it.
+        Ok(write_new(backup, &[magic.as_slice(), &sealed].concat())?)
+    }
+
+    fn encode(&self, snapshot: Bytes) -> Option<Zeroizing<Vec<u8>>> {
+        let Self { hsm: _, settings, files, made, master } = self;
+        let content = Content {
+            snapshot,
+            settings: serde_json::to_string(settings).ok()?,
+            files: files.clone(),
+            master: master.clone(),
+        };
+        postcard::to_vec(&(content, made.map(OffsetDateTime::unix_timestamp))).map(Zeroizing::new).ok()
+    }
+}
+
 /// Reads the state of a running or stopped HSM, and changes no file.
 pub(super) fn read_hsm(directory: &Path) -> Result<Hsm, BackupError> {
-    let no_response = |error| BackupError::Running(directory.to_owned(), error);
-    let snapshot = control::request::<Vec<u8>>(directory, &ControlRequest::Snapshot).map_err(no_response)?;
-    if let Some(snapshot) = snapshot {
-        return Hsm::read_snapshot(&Zeroizing::new(snapshot))
-            .map_err(|_| no_response(io::ErrorKind::InvalidData.into()));
+    if let Some(snapshot) = request_snapshot(directory)? {
+        return decode_response(directory, &snapshot);
     }
 
     // The HSM is not running, so read its store directly.
     let path = directory.join(STORE);
     let (_, hsm) = Store::open_to_read(&path).map_err(|error| DirectoryError::Store(path, error))?;
     Ok(hsm)
+}
+
+/// Returns the snapshot of a running HSM, or `None` if the HSM is stopped.
+fn request_snapshot(directory: &Path) -> Result<Option<Bytes>, BackupError> {
+    control::request(directory, &ControlRequest::Snapshot)
+        .map_err(|error| BackupError::Running(directory.to_owned(), error))
+}
+
+/// Decodes the snapshot that a running HSM has sent.
+fn decode_response(directory: &Path, snapshot: &[u8]) -> Result<Hsm, BackupError> {
+    Hsm::read_snapshot(snapshot)
+        .map_err(|_| BackupError::Running(directory.to_owned(), io::ErrorKind::InvalidData.into()))
+}
+
+fn encode_snapshot(hsm: &Hsm) -> Result<Bytes, BackupError> {
+    store::snapshot(hsm).map(Bytes::from).map_err(|_| BackupError::Snapshot)
 }
 
 /// Returns the names of the files in the backup of an HSM with these settings.
