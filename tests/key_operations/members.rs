@@ -1,12 +1,15 @@
 //! Members that join the cluster, and programs of another protocol version.
 
 use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
 
 use client::cluster::Dial;
-use client::{Client, Settings};
+use client::{Client, Connection, Settings};
 use files::config::Config;
 use protocol::message::{Hello, MEMBER, VERSION, Welcome};
 use protocol::search::SearchKeys;
+use protocol::user::ListUsers;
 use testutils::acceptor::acceptor;
 use testutils::process::{hsmd, run, utf8};
 use testutils::raw_client::socket_address;
@@ -31,6 +34,33 @@ fn the_next_call_learns_of_a_new_member() {
     for client in clients {
         assert_eq!(client.run(async |connection| Ok(connection.members())).unwrap().len(), 3);
     }
+}
+
+#[test]
+fn fresh_replies_stand_for_a_probe_unless_a_member_is_down_or_counts_requests() {
+    let (cluster, _daemons) = start(2);
+    let client = log_in(&cluster);
+    let directory = cluster.path("");
+    // A busy machine may pause this thread after any one reply.
+    let is_ever_confirmed = |pause: Duration| {
+        let attempt = async |connection: &mut Connection| {
+            connection.send_to_all(&[], ListUsers).await?;
+            thread::sleep(pause);
+            Ok(connection.is_just_confirmed())
+        };
+        (0..50).any(|_| client.run(attempt).unwrap())
+    };
+    let inject = |fault: &str| run(&mut hsmd(&["fault", utf8(&directory), fault]), "").with_code(0);
+
+    assert!(is_ever_confirmed(Duration::ZERO));
+    assert!(!is_ever_confirmed(Duration::from_millis(2)));
+
+    inject("server 1 dies after 1000");
+    assert!(!is_ever_confirmed(Duration::ZERO));
+    inject("server 1 is back");
+    assert!(is_ever_confirmed(Duration::ZERO));
+    inject("server 1 is down");
+    assert!(!is_ever_confirmed(Duration::ZERO));
 }
 
 #[test]

@@ -183,4 +183,6 @@ pub struct Notice {
     /// After the commit of a change that [HSMs do not replicate](Request::needs_every_member), or of a token key's
     /// deletion, the cluster's members at that moment. The client can then tell which members it has missed.
     pub members: Option<Vec<Member>>,
+    /// Whether the HSM counts requests for an injected fault, as after `server 1 dies after 3`.
+    pub counts_requests: bool,
 }

@@ -61,7 +61,8 @@ impl Session<'_> {
                 }
                 // `allow_unreachable` applies to this line only.
                 let session_coverage = self.coverage;
-                self.coverage = if allow_unreachable { Coverage::Reachable } else { session_coverage };
+                self.coverage =
+                    if allow_unreachable.is_some() { Coverage::Reachable } else { session_coverage };
                 let outcome = self.run_command(cluster_id.as_deref(), *command);
                 self.coverage = session_coverage;
                 outcome

@@ -17,8 +17,9 @@ pub struct Line {
     #[arg(long, global = true)]
     pub cluster_id: Option<String>,
     /// Change users, quorum values and mTLS settings even if an HSM is unreachable
-    #[arg(long, global = true)]
-    pub allow_unreachable: bool,
+    // An ordinary flag has a default value, which clap copies to every subcommand. That would double the time to parse.
+    #[arg(long, global = true, num_args = 0, default_missing_value = "true")]
+    pub allow_unreachable: Option<bool>,
     /// The command.
     #[command(subcommand)]
     pub command: LineCommand,

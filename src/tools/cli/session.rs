@@ -3,6 +3,8 @@
 
 use std::mem::swap;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
 use tokio::runtime::Runtime;
@@ -45,6 +47,8 @@ pub struct Session<'a> {
     /// The IDs of the clusters for which the configuration file has the port 2223. A single cluster may have no ID.
     /// The client connects to 2225 instead of 2223, so the advice after a failure to connect mentions that.
     pub(crate) clusters_with_port_2223: Vec<Option<String>>,
+    /// The number of directives that have run.
+    pub(crate) directives: Arc<AtomicU64>,
     /// What the current command has recorded so far: its effects, and the printed values that differ from run to run.
     pub(crate) result: CommandResult,
     /// The selected cluster.
@@ -111,6 +115,7 @@ impl<'a> Session<'a> {
             is_activated_by_exec: false,
             variables: Vec::new(),
             clusters_with_port_2223: Vec::new(),
+            directives: Arc::default(),
             result: CommandResult::default(),
             current,
             others,
@@ -251,7 +256,13 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Connects to the current members of the selected cluster. Between the lines of a script, that usually takes no
+    /// round trip.
     pub(super) fn connect(&mut self) -> Result<(), CliError> {
+        // A directive can inject a fault within microseconds of the last reply.
+        if self.directives.load(Ordering::Relaxed) == 0 && self.current.cluster.is_just_confirmed() {
+            return Ok(());
+        }
         let Err(error) = self.wait(Connection::connect) else { return Ok(()) };
         let has_port_2223 = self.clusters_with_port_2223.contains(&self.current.id);
         if let Some(advice) = start_advice_after(&error, &self.cluster().settings().seeds, has_port_2223) {

@@ -66,6 +66,8 @@ pub struct Connection {
     epoch: u64,
     /// When this connection last checked whether HSMs have closed any of its links.
     links_checked: Instant,
+    /// When the last request ended, if it went to all members and all have replied.
+    all_replied: Option<Instant>,
 }
 
 impl Connection {
@@ -79,6 +81,7 @@ impl Connection {
             without_descriptor: BTreeMap::new(),
             epoch: 0,
             links_checked: Instant::now(),
+            all_replied: None,
         }
     }
 
@@ -226,6 +229,8 @@ impl Connection {
         let received = self.for_fan_out().execute(&ready, request).await;
         self.update_health();
         self.record_timeouts(&ready, sent);
+        let have_all_replied = received.iter().all(Result::is_ok) && ready == self.members();
+        self.all_replied = have_all_replied.then(Instant::now);
         results.extend(ready.into_iter().zip(received));
         results.sort_by_key(|(number, _)| *number);
         results

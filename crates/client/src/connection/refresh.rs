@@ -18,7 +18,25 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// from the cluster while it was cut off from the others sends no notice.
 const MAX_AGE: Duration = Duration::from_secs(30);
 
+/// For how long the members' replies tell all that a probe would. This covers the pause between two lines of a script,
+/// but is too short to start a program, which might stop an HSM or inject a fault.
+const JUST_NOW: Duration = Duration::from_millis(1);
+
 impl Connection {
+    /// Returns whether [`connect`](Self::connect) would learn nothing new, because all members have replied just now,
+    /// and have reported no change.
+    ///
+    /// The result is `false` while a member counts requests for an injected fault. The number in `dies after 3`
+    /// includes the probes, and must not depend on timing.
+    pub fn is_just_confirmed(&mut self) -> bool {
+        self.sync_with_client();
+        let counts_requests = |server: &Server| server.notice().is_some_and(|notice| notice.counts_requests);
+        self.all_replied.is_some_and(|time| time.elapsed() < JUST_NOW)
+            && !self.is_stale()
+            && self.members().into_iter().all(|number| self.would_send_notice(number))
+            && !self.cluster.servers().iter().any(counts_requests)
+    }
+
     /// Probes the members if the list of members is stale. Most of the time it is not, and nothing is sent.
     pub(super) async fn refresh(&mut self) {
         self.sync_with_client();

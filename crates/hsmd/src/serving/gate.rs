@@ -299,6 +299,11 @@ impl Gate {
         }
     }
 
+    /// Returns whether a fault is due after a number of requests.
+    pub(super) fn counts_requests(&self) -> bool {
+        self.state.borrow().scheduled.is_some()
+    }
+
     /// Counts a request, and returns the fault that it triggers, if any.
     pub(super) fn count_request(&self) -> Option<Fault> {
         // Usually no fault is scheduled, and then the state need not be locked for writing.

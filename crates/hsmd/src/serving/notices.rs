@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use crate::engine::Engine;
+use super::shared::Shared;
 use protocol::device::Member;
 use protocol::message::{Notice, Response, Round, Terms};
 use protocol::{Reply, Request};
@@ -39,14 +39,15 @@ impl ListedMembers {
         &mut self,
         response: &Response,
         subject: Subject<'_>,
-        engine: &Engine,
+        Shared { engine, gate, .. }: &Shared,
     ) -> Result<Bytes, MessageError> {
         if let Ok(Some(Reply::ListMembers(members))) = response {
             self.0 = Some(members.clone());
         }
 
         let members_changed = self.0.as_ref().is_some_and(|listed| **listed != *engine.members());
-        let mut notice = Notice { members_changed, ..Notice::default() };
+        let mut notice =
+            Notice { members_changed, counts_requests: gate.counts_requests(), ..Notice::default() };
         match (response, subject) {
             (Ok(_), Subject::Context(request)) => notice.context = Some(engine.change_context(request)),
             (Ok(_), Subject::Members) => notice.members = Some(engine.members().to_vec()),

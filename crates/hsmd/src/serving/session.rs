@@ -243,7 +243,7 @@ async fn serve_calls(
         let refusal = response.as_ref().err().map(|refusal| refusal.text());
         tracing::debug!(hsm_id = %shared.hsm_id, %session, call = name, refusal);
 
-        let response = listed_members.encode(&response, subject, &shared.engine)?;
+        let response = listed_members.encode(&response, subject, shared)?;
         // The fault `ClosesBefore` closes the connection before the next request, that is, right after this response.
         // Ask the gate before responding, because the client may react to the response by injecting the next fault.
         let closes_after = fault.is_none() && fault_may_close && shared.gate.closes_after_response();
