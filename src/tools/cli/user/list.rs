@@ -1,11 +1,14 @@
 //! `user list`: merges the user lists of all HSMs into one list, which has each user once.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::UserOptions;
 use crate::tools::cli::login::role;
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
+use protocol::direction::Account;
 use protocol::user::{LOCKOUT, ListUsers, UserRow, UserType};
 
 #[derive(Serialize)]
@@ -39,6 +42,13 @@ struct Strategy {
     status: &'static str,
 }
 
+/// The entries that the HSMs have for one user.
+struct Copies<'u> {
+    /// The position of the first entry, if the HSMs' lists are put one after the other.
+    position: usize,
+    by_server: Vec<(usize, &'u UserRow)>,
+}
+
 const INCONSISTENT: &str = "inconsistent";
 
 pub(super) fn run(session: &mut Session<'_>) -> CliResult {
@@ -48,22 +58,21 @@ pub(super) fn run(session: &mut Session<'_>) -> CliResult {
 /// Returns all users in the order in which the HSMs list them, with the appliance user (AU) last. For each HSM that
 /// lacks some of the users, this also prints advice.
 pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
-    let (numbers, user_lists): (Vec<_>, Vec<_>) = session.send_to_all(ListUsers)?.into_iter().unzip();
+    let responses = session.send_to_all(ListUsers)?;
 
-    let mut names: Vec<(UserType, String)> = Vec::new();
-    for user in user_lists.iter().flatten() {
-        let name = (user.user_type, user.name.to_lowercase());
-        if !names.contains(&name) {
-            names.push(name);
-        }
+    let entries = responses.iter().flat_map(|(number, users)| users.iter().map(|user| (*number, user)));
+    let mut by_account: BTreeMap<Account, Copies<'_>> = BTreeMap::new();
+    for (position, (number, user)) in entries.enumerate() {
+        let first_copy = Copies { position, by_server: Vec::new() };
+        let copies = by_account.entry(Account::new(user.user_type, &user.name)).or_insert(first_copy);
+        copies.by_server.push((number, user));
     }
-    names.sort_by_key(|(user_type, _)| *user_type == UserType::Au);
+    let mut users = Vec::from_iter(by_account);
+    users.sort_by_key(|(account, copies)| (account.user_type == UserType::Au, copies.position));
 
-    for (number, users) in numbers.iter().zip(&user_lists) {
-        let lacks = |(user_type, name): &&(UserType, String)| {
-            !users.iter().any(|user| user.user_type == *user_type && user.name.eq_ignore_ascii_case(name))
-        };
-        let lacking: Vec<&str> = names.iter().filter(lacks).map(|(_, name)| name.as_str()).collect();
+    for (number, _) in &responses {
+        let lacking = users.iter().filter(|(_, copies)| copies.by_server.iter().all(|(it, _)| it != number));
+        let lacking: Vec<&str> = lacking.map(|(account, _)| account.name.as_str()).collect();
         if !lacking.is_empty() {
             let server = session.cluster().name(*number);
             let missing = format!(
@@ -74,22 +83,21 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         }
     }
 
-    Ok(names.into_iter().map(|name| row(name, &user_lists, session.cluster().members().len())).collect())
+    let member_count = session.cluster().members().len();
+    Ok(users.into_iter().map(|(account, copies)| row(account, &copies.by_server, member_count)).collect())
 }
 
 /// Merges the entries that the HSMs have for one user. `member_count` is the number of HSMs in the cluster, including
 /// those that have not responded.
-fn row((user_type, username): (UserType, String), user_lists: &[Vec<UserRow>], member_count: usize) -> Row {
-    let is_this = |user: &&UserRow| user.user_type == user_type && user.name.eq_ignore_ascii_case(&username);
-    let copies: Vec<&UserRow> = user_lists.iter().filter_map(|users| users.iter().find(is_this)).collect();
+fn row(account: Account, copies: &[(usize, &UserRow)], member_count: usize) -> Row {
     // Returns `None` if the HSMs that have the user disagree on the flag.
     let agreed_value = |flag: fn(&UserRow) -> bool| {
-        let all: Vec<bool> = copies.iter().map(|user| flag(user)).collect();
-        let first = all.first().copied().unwrap_or_default();
-        all.iter().all(|other| *other == first).then_some(first)
+        let mut all = copies.iter().map(|(_, user)| flag(user));
+        let first = all.next().unwrap_or_default();
+        all.all(|other| other == first).then_some(first)
     };
     Row {
-        role: role(user_type),
+        role: role(account.user_type),
         locked: match agreed_value(|user| user.login_failures >= LOCKOUT) {
             Some(true) => "true",
             Some(false) => "false",
@@ -98,7 +106,7 @@ fn row((user_type, username): (UserType, String), user_lists: &[Vec<UserRow>], m
         mfa: Strategies::of(agreed_value(|user| user.second_factor)),
         quorum: Strategies::of(agreed_value(|user| user.quorum_key)),
         cluster_coverage: if copies.len() == member_count { "full" } else { INCONSISTENT },
-        username,
+        username: account.name,
     }
 }
 
