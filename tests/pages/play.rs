@@ -112,7 +112,7 @@ impl Sandbox {
         Self { home: directory.path().display().to_string(), directory, nets, service_port: unused_port() }
     }
 
-    /// Returns a copy of a checkout's examples and console configuration, which names this sandbox's addresses.
+    /// Returns a copy of a checkout's examples and configurations, which name this sandbox's addresses.
     pub(crate) fn checkout(&self, original: &Path) -> TempDir {
         let root = tempfile::tempdir().unwrap();
         let copied = clean_command("cp")
@@ -121,8 +121,10 @@ impl Sandbox {
             .current_dir(original)
             .status();
         assert!(copied.unwrap().success());
-        let config = root.path().join("config/cloudhsm_mgmt_config.cfg");
-        fs::write(&config, self.localized(&fs::read_to_string(&config).unwrap())).unwrap();
+        for name in ["cloudhsm_mgmt_config.cfg", "hsmd.json"] {
+            let config = root.path().join("config").join(name);
+            fs::write(&config, self.localized(&fs::read_to_string(&config).unwrap())).unwrap();
+        }
         root
     }
 

@@ -7,6 +7,12 @@ use std::{fs, io};
 /// The file in an HSM's directory that holds its settings.
 pub const SETTINGS: &str = "hsmd.json";
 
+/// The file in an HSM's directory that holds its store.
+pub const STORE: &str = "hsm.redb";
+
+/// The file in an HSM's directory that holds its master key, which encrypts the keys in the store.
+pub const MASTER: &str = "master.key";
+
 /// The socket in an HSM's directory, on which the HSM listens while it runs.
 pub const CONTROL_SOCKET: &str = "control.sock";
 

@@ -32,6 +32,18 @@ fn no_hint_advises_overwriting_a_clusters_own_ca_certificate() {
 }
 
 #[test]
+fn settings_beside_a_configuration_do_not_make_its_directory_an_hsm() {
+    let cluster = Cluster::running(2);
+    beside(&cluster, "mkdir templates; cp cluster/cloudhsm_mgmt_util.cfg cluster/hsm0/hsmd.json templates")
+        .with_code(0);
+    let connect = "cloudhsm_mgmt_util templates/cloudhsm_mgmt_util.cfg -c listUsers";
+    beside(&cluster, connect).with_code(0);
+
+    beside(&cluster, "cp cluster/hsm0/hsm.redb templates").with_code(0);
+    assert!(beside(&cluster, connect).with_code(3).stderr.contains("another cluster or a copy"));
+}
+
+#[test]
 fn a_copy_of_a_configuration_keeps_the_ca_certificate_of_its_cluster() {
     let mut staging = Cluster::running(2);
     create_twin(&staging, "--dir prod");

@@ -6,7 +6,7 @@
 use std::env;
 use std::path::{self, Path, PathBuf};
 
-use crate::layout::{CLUSTER_VARIABLE, INSTALLED, REPORT_FILE, present_hsm_directories};
+use crate::layout::{CLUSTER_VARIABLE, INSTALLED, MASTER, REPORT_FILE, STORE, present_hsm_directories};
 
 /// The cluster that a configuration file is meant for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,10 @@ impl Home {
         {
             return Some(Self::TestCluster(test_cluster));
         }
-        (!present_hsm_directories(&directory).is_empty()).then_some(Self::Directory(directory))
+        // Settings alone make no HSM: a directory of templates may have an `hsmd.json` beside a client's file.
+        let is_hsm =
+            |hsm: &PathBuf| *hsm != directory || [STORE, MASTER].iter().any(|it| hsm.join(it).exists());
+        present_hsm_directories(&directory).iter().any(is_hsm).then_some(Self::Directory(directory))
     }
 }
 

@@ -25,17 +25,13 @@ use protocol::certificate::Certificate;
 use wire::anchor::{Anchor, AnchorError};
 use wire::pem_file::{self, PemError};
 
-pub use files::layout::{SETTINGS, member_number, present_hsm_directories};
+pub use files::layout::{MASTER, SETTINGS, STORE, member_number, present_hsm_directories};
 pub use wire::cluster_name::{CLUSTER_NAME, MANUFACTURER_ROOT, cluster_id};
 
-/// The file in an HSM's directory that holds the [`Store`].
-pub const STORE: &str = "hsm.redb";
 /// The file in an HSM's directory that holds the cluster's private key.
 pub const KEY: &str = "cluster.key";
 /// The file in an HSM's directory that holds the cluster's certificate, issued by the owner's CA.
 pub const CERTIFICATE: &str = "cluster.crt";
-/// The file in an HSM's directory that holds its master key, which encrypts the keys in the store.
-pub const MASTER: &str = "master.key";
 /// The file in an HSM's directory that holds the ID and masking key of its clone family. See [`Family`].
 pub const FAMILY: &str = "family.key";
 /// The signing request for [`CERTIFICATE`]. An HSM's directory has it only until the cluster is initialized.
