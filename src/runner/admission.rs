@@ -4,11 +4,12 @@ use std::rc::Rc;
 
 use super::directive::{Role, role_of};
 use super::{
-    Action, Directive, DirectiveError, Impact, Needs, OnError, Runner, RunnerError, directive, help, setup,
-    sign,
+    Action, Directive, DirectiveError, Impact, Needs, OnError, Runner, RunnerError, code, directive, help,
+    setup, sign,
 };
 use crate::hsms::ClustersError;
-use crate::ui::DirectiveSupport;
+use crate::tools::Tool;
+use crate::ui::{self, DirectiveSupport, Preview};
 
 impl Runner {
     /// Fails unless the directive is allowed on this cluster.
@@ -44,6 +45,20 @@ impl Runner {
             .err()
             .filter(|error| !self.passes_over(text, error, on_error))
             .map(|error| DirectiveError::new(line, error))
+    }
+
+    /// If a script demands a rehearsal in any of its lines, but this run would be real, reports that, and returns the
+    /// exit code. No line may run then, not even those above the demand.
+    pub(crate) fn refuse_unrehearsed(&self, tool: Tool, script: impl FnOnce() -> Vec<Preview>) -> Option<u8> {
+        if Needs::Rehearsal.are_met_by(self.clusters.kind) {
+            return None;
+        }
+        let (name, (number, line)) = script().into_iter().find_map(|Preview { name, directives }| {
+            Some((name, directives.into_iter().find(|(_, line)| Directive::is_demand(line))?))
+        })?;
+        ui::report(&format!("{name}:{number}: {}", DirectiveError::new(&line, RunnerError::NoRehearsal)));
+        ui::report(&format!("{}: nothing was run", tool.name()));
+        Some(code::WRONG)
     }
 
     /// Returns what a source of lines needs to know about the directives that this cluster allows. `servers` counts the

@@ -58,7 +58,7 @@ pub(crate) use redaction::{
     DASHES, PASSWORD_WORDS, is_password_flag, redact_complete_line, redact_every_word, redact_unknown_words,
 };
 pub(crate) use script::{
-    CarryOver, MissingPassword, NOT_A_PASSWORD, ScriptDirectory, Source, has_reported_unusable_file,
+    CarryOver, MissingPassword, NOT_A_PASSWORD, Preview, ScriptDirectory, Source, has_reported_unusable_file,
     read_script, warn_of_spaces,
 };
 pub use script::{EchoedBy, Progress, Script};
@@ -73,8 +73,8 @@ pub(crate) use verbosity::Verbosity;
 
 use protocol::Secret;
 
-/// The word that stands beside or above the prompt of a rehearsal.
-const REHEARSAL: &str = "REHEARSAL";
+/// The word that begins the notice of a rehearsal, and stands beside or above its prompt.
+pub(crate) const REHEARSAL: &str = "REHEARSAL";
 
 /// The input and output of a session.
 ///

@@ -33,7 +33,7 @@ use protocol::message::{CLIENT_PORT, PORT};
 
 use report::Server;
 
-use crate::ui::{self, plural::counted};
+use crate::ui::{self, REHEARSAL, plural::counted};
 pub(crate) use report::{Report, describe_leftovers};
 
 /// The running copies. Dropping this value removes them.
@@ -130,7 +130,7 @@ impl Rehearsal {
             |copy: &Copy| dials.iter().position(|dial| leads_to(dial, &copy.route)).unwrap_or(usize::MAX);
         self.copies.sort_by_cached_key(number);
         ui::report(&format!(
-            "REHEARSAL on throw-away copies of {}. The real HSMs do not change.",
+            "{REHEARSAL} on throw-away copies of {}. The real HSMs do not change.",
             counted(self.copies.len(), "HSM")
         ));
         for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {

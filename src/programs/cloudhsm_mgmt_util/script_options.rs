@@ -8,7 +8,7 @@ use crate::programs::error::ProgramError;
 use crate::programs::options::means_standard_input;
 use crate::programs::usage;
 use crate::tools::Tool;
-use crate::ui::{Source, is_remark};
+use crate::ui::{Preview, Source, is_remark};
 
 /// The options in the order of the command line, which clap's derived parser would lose.
 pub(super) struct ScriptOptions(Vec<Part>);
@@ -63,7 +63,7 @@ impl ScriptOptions {
             match part {
                 Part::Commands(commands) => {
                     sources.push(Source::options(text_of(commands), command_lines));
-                    command_lines += commands.iter().flat_map(|command| command.split('\n')).count();
+                    command_lines += count_lines(commands);
                 }
                 Part::File(path) if means_standard_input(super::PROGRAM, path) => {
                     if sources.iter().any(Source::is_standard_input) {
@@ -80,6 +80,23 @@ impl ScriptOptions {
         Ok(sources)
     }
 
+    /// Returns the directives of all parts, or of standard input if there is no part.
+    pub(super) fn previews(&self) -> Vec<Preview> {
+        if self.is_empty() {
+            return Vec::from_iter(Preview::of_standard_input());
+        }
+        let mut command_lines = 0;
+        let preview = |part: &Part| match part {
+            Part::Commands(commands) => {
+                let preview = Preview::of_lines("-c", text_of(commands).as_bytes(), command_lines);
+                command_lines += count_lines(commands);
+                Some(preview)
+            }
+            Part::File(path) => Preview::of_path(path),
+        };
+        self.0.iter().filter_map(preview).collect()
+    }
+
     /// Opens the parts that can be read without waiting, and leaves out the others.
     pub(super) fn open_leniently(&self) -> Vec<Source> {
         let open = |part: &Part| match part {
@@ -88,6 +105,10 @@ impl ScriptOptions {
         };
         self.0.iter().filter_map(open).collect()
     }
+}
+
+fn count_lines(commands: &[String]) -> usize {
+    commands.iter().flat_map(|command| command.split('\n')).count()
 }
 
 /// Joins the values of consecutive `-c` options into lines.

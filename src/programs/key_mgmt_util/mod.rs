@@ -36,7 +36,7 @@ use crate::tools::kmu::{COMMANDS, Session, SingleCommand, list_commands};
 use crate::tools::outcome::Outcome;
 use crate::ui::plural::counted;
 use crate::ui::sanitize::shell_argument;
-use crate::ui::{self, Lines, Output, ScriptDirectory, Verbosity};
+use crate::ui::{self, Lines, Output, Preview, ScriptDirectory, Verbosity};
 
 /// Creates and manages the keys of a CloudHSM cluster
 ///
@@ -252,7 +252,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         carry_over: ui::CarryOver::default(),
         completion,
         handover: None,
-        refusal: None,
+        refusal: runner.refuse_unrehearsed(Tool::Kmu, || Vec::from_iter(source.preview())),
     };
 
     // This runs when a session has started. If it returns an exit code, the session reads no commands.
@@ -287,6 +287,14 @@ impl Source {
         match self {
             Self::Stdin | Self::Single(_) => ScriptDirectory::default(),
             Self::File(path) => path.parent().map(ScriptDirectory::new).unwrap_or_default(),
+        }
+    }
+
+    fn preview(&self) -> Option<Preview> {
+        match self {
+            Self::Stdin => Preview::of_standard_input(),
+            Self::File(path) => Preview::of_path(path),
+            Self::Single(_) => None,
         }
     }
 

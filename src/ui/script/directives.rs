@@ -93,14 +93,16 @@ impl<R: Read, W: Write> Script<R, W> {
         let Some(DirectiveSupport { accepts_all, is_session_start, .. }) = self.directives.support else {
             return false;
         };
-        // The rest of standard input may be meant for the next program, and is left alone if no session can follow.
+        // The rest of standard input may be meant for the next program, and is left alone if nothing can follow.
         let is_on_stdin = self.origin == Some(Origin::StandardInput)
             || self.name().is_some_and(|it| files::is_standard_input(&it));
-        let waiting = match (is_on_stdin, self.has_later_sources()) {
-            (true, _) if !accepts_all => Waiting::OnlyBuffered,
+        let waiting = if self.has_later_sources() && self.echoed_by == EchoedBy::Console {
             // A later source must not delete what a line that is still in a pipe would have saved.
-            (false, true) => Waiting::Allowed,
-            _ => Waiting::Never,
+            Waiting::Allowed
+        } else if is_on_stdin && !accepts_all {
+            Waiting::OnlyBuffered
+        } else {
+            Waiting::Never
         };
 
         for _ in 0..MAX_SKIPPED {

@@ -11,6 +11,7 @@ mod file;
 mod input;
 mod output;
 mod passwords;
+mod preview;
 mod progress;
 mod sources;
 
@@ -35,6 +36,7 @@ pub(crate) use file::{read_script, warn_of_spaces};
 pub(crate) use input::has_reported_unusable_file;
 pub(super) use output::Format;
 pub(crate) use passwords::{MissingPassword, NOT_A_PASSWORD};
+pub(crate) use preview::Preview;
 pub use progress::Progress;
 pub(super) use sources::open_file;
 pub(crate) use sources::{ScriptDirectory, Source};

@@ -21,12 +21,16 @@ struct Stop {
     is_first: bool,
 }
 
-/// If the script is certain to stop, reports every line at which it would, and returns the exit code.
+/// If the script may only be rehearsed, or is certain to stop, reports the lines that show it, and returns the exit
+/// code.
 pub(in crate::programs::cloudhsm_mgmt_util) fn refusal(
     script: &ScriptOptions,
     options: SessionArguments,
     runner: &Runner,
 ) -> Option<u8> {
+    if let Some(code) = runner.refuse_unrehearsed(Tool::Cmu, || script.previews()) {
+        return Some(code);
+    }
     if options.on_error != Some(OnError::Stop) || !runner.clusters.kind.lifetime.outlives_run() {
         return None;
     }
