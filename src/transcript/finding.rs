@@ -124,7 +124,7 @@ pub(crate) enum FindingKind {
     /// The line demands a rehearsal, or starts a tool for one.
     #[error(
         "this is a rehearsal, which would run for real, so nothing was run; pass --rehearse, or remove this line; in a \
-         page, <!-- #! skip --> leaves out a block, and is needed for each block up to the session's quit"
+         page, put <!-- #! skip --> above each rehearsed block, and <!-- #! real --> above the first real step"
     )]
     NeedsRehearsal,
 
@@ -294,6 +294,11 @@ pub(crate) enum FindingKind {
     UnreadDirective,
     #[error("warning: no placeholder is named {0}; correct the name, or remove this directive")]
     UnusedVariable(String),
+    #[error(
+        "warning: the new key's handle is not {0}, which a later line names and an older key may have; name the key \
+         there by a label that no other key has"
+    )]
+    NamedHandle(u32),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
     UncomparedOutput,
     #[error(

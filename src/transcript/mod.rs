@@ -85,6 +85,7 @@ mod journal;
 pub(crate) mod line;
 pub(crate) mod markdown;
 mod missing_answer;
+mod named_handles;
 mod parsed;
 mod password;
 mod play;

@@ -138,32 +138,16 @@ impl Runbook {
         errors.extend(first_standard_stream(filled.parsed_lines()));
         errors.extend(first_forbidden_step(filled.parsed_lines(), cluster));
         if !Needs::Rehearsal.are_met_by(cluster) {
-            errors.extend(self.rehearsal_start().map(|number| FindingKind::NeedsRehearsal.at(number)));
+            let rehearsal = match &self.page {
+                Some(page) => markdown::rehearsal_in_page(&filled, page),
+                None => {
+                    markdown::rehearsal_in_lines(self.layout.lines.iter().map(|line| line.saved.as_str()))
+                }
+            };
+            errors.extend(rehearsal.map(|number| FindingKind::NeedsRehearsal.at(number)));
         }
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
-    }
-
-    /// Returns the number of the first line that starts a tool for a rehearsal. In a transcript, that line may be prose
-    /// or a comment, because `check` asks for a `#` before a shell command.
-    fn rehearsal_start(&self) -> Option<usize> {
-        match &self.page {
-            Some(page) => page.rehearsal_start,
-            None => {
-                let mut number = 1;
-                for lines in self.layout.lines.split_inclusive(|line| !line.saved.trim_end().ends_with('\\'))
-                {
-                    let parts = lines.iter().map(|line| line.saved.trim_start_matches(['#', ' ']).trim_end());
-                    if markdown::starts_rehearsal(
-                        &Vec::from_iter(parts.map(|it| it.trim_suffix('\\'))).join(" "),
-                    ) {
-                        return Some(number);
-                    }
-                    number += lines.len();
-                }
-                None
-            }
-        }
     }
 
     /// Returns the paths in the file's `#! setup-file` directives, even if the file is invalid. `given` has the

@@ -111,6 +111,7 @@ impl FindingKind {
             | Self::BelowQuit(_) => Severity::Explanation,
             Self::TextDiffers
             | Self::NameDiffers(_)
+            | Self::NamedHandle(_)
             | Self::LostStep(_)
             | Self::GapAboveDeletion { .. }
             | Self::SkippedOutput

@@ -27,7 +27,8 @@ const MAX_CANDIDATES: usize = 50;
 pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &[Change]) -> Option<usize> {
     // The broad guess applies even to a transcript, because somebody may have added a command to it by hand.
     let leaves_doubt = |line: &str| {
-        is_promptless(line, output, Guess::Broad) || command.is_some_and(|it| has_other_handle(line, it))
+        is_promptless(line, output, Guess::Broad)
+            || command.is_some_and(|it| !other_handles(line, it).is_empty())
     };
     removed_lines(output.number, changes)
         .into_iter()
@@ -43,14 +44,15 @@ pub(crate) fn is_promptless(line: &str, output: &Output, guess: Guess) -> bool {
         && !repair_advice::lists(&output.expected, line)
 }
 
-/// Returns whether a command has created keys, and a line about a handle has a number that is none of their handles.
-/// `cloudhsm-cli` calls a handle a `key-reference`.
-pub(super) fn has_other_handle(line: &str, command: &Command) -> bool {
+/// If a command has created keys, and a line is about a handle, returns the line's numbers that are none of their
+/// handles. `cloudhsm-cli` calls a handle a `key-reference`.
+pub(super) fn other_handles(line: &str, command: &Command) -> Vec<u64> {
     let handles: Vec<KeyHandle> = command.result.new_keys().collect();
-    let mut numbers = line.split(|it: char| !it.is_ascii_alphanumeric()).filter_map(hex::parse_number::<u64>);
-    !handles.is_empty()
-        && (line.to_lowercase().contains("handle") || line.contains("key-reference"))
-        && numbers.any(|number| handles.iter().all(|handle| u64::from(handle.0) != number))
+    if handles.is_empty() || !(line.to_lowercase().contains("handle") || line.contains("key-reference")) {
+        return Vec::new();
+    }
+    let numbers = line.split(|it: char| !it.is_ascii_alphanumeric()).filter_map(hex::parse_number::<u64>);
+    numbers.filter(|number| handles.iter().all(|handle| u64::from(handle.0) != *number)).collect()
 }
 
 /// Returns a warning if the expected line `text` was removed, and has a value that must equal one elsewhere in the

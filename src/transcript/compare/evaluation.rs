@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::mem::{Discriminant, discriminant};
 
-use super::doubt::{changed_name, first_doubt, has_other_handle, is_promptless};
+use super::doubt::{changed_name, first_doubt, is_promptless, other_handles};
 use super::excerpt::{Compared, Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
@@ -27,7 +27,9 @@ use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation, resembles_input};
 use crate::transcript::missing_answer::InventedAnswer;
+use crate::transcript::named_handles::NamedHandles;
 use crate::transcript::parsed::{ParsedLine, Source};
+use protocol::key::KeyHandle;
 
 /// The results of comparing a run with its file, as far as the run has been evaluated.
 pub(crate) struct Evaluation {
@@ -39,6 +41,8 @@ pub(crate) struct Evaluation {
     /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
     /// script, and expects nothing.
     expects_output: bool,
+    /// The handles that the file's commands name, by line number.
+    named_handles: NamedHandles,
     /// The changes that would make the file match. `compared[i]` belongs to `Log::entries[i]`.
     pub(crate) compared: Vec<Vec<Change>>,
     /// Each [`Compared::last_match`], by the line number at which its excerpt begins.
@@ -67,7 +71,9 @@ impl Evaluation {
         let mut after_banner =
             parsed_lines.iter().skip_while(|parsed| parsed.command().is_none() && !parsed.compares_file());
         let text: String = parsed_lines.iter().flat_map(|parsed| [&parsed.text, "\n"]).collect();
+        let input = (1..).zip(parsed_lines).filter(|(_, parsed)| parsed.kind != LineKind::Output);
         Self {
+            named_handles: NamedHandles::of(input.map(|(number, parsed)| (number, parsed.text.as_str()))),
             form,
             comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
@@ -156,11 +162,18 @@ impl Evaluation {
             self.findings
                 .extend(changed_name(text, changes, &self.comparison.bindings).map(|it| it.at(*number)));
         }
-        if let Some(command) = command
-            && self.form.hides_directives()
-            && self.is_on_test_cluster
-            && removed.iter().any(|(_, line)| has_other_handle(line, command))
-        {
+
+        let Some(command) = command else { return };
+        let outdated = Vec::from_iter(removed.iter().flat_map(|(_, line)| other_handles(line, command)));
+        let mut handles = outdated.iter().filter_map(|number| u32::try_from(*number).ok().map(KeyHandle));
+        // A lasting cluster counts as a test cluster if `CLOUDHSM_CLUSTER_DIR` names it, but still has its older keys.
+        if !self.is_on_test_cluster || log.guard.policy().is_protective() {
+            // An older key may have the handle that the file shows. An update must neither act on that key, nor hide the
+            // difference from later runs, and a warning prevents both.
+            let named = handles.find(|handle| self.named_handles.is_below(command.number, *handle));
+            self.findings.extend(named.map(|handle| FindingKind::NamedHandle(handle.0).at(command.number)));
+        }
+        if self.form.hides_directives() && self.is_on_test_cluster && !outdated.is_empty() {
             self.findings.push(FindingKind::OtherHandle.at(command.number));
             // The commands below will not find the key under the page's handle. The suggestion to generate the key in a
             // setup would mislead.

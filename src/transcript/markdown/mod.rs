@@ -63,7 +63,8 @@ pub(super) use directive::PageDirective;
 pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
-pub(super) use rehearsal::starts_rehearsal;
+pub(crate) use rehearsal::rehearsal_in_lines;
+pub(super) use rehearsal::rehearsal_in_page;
 
 /// What reading a page has found out, besides its lines and turns. A line's *number* counts from 1, and its *index*
 /// from 0.
@@ -81,14 +82,16 @@ pub(crate) struct Page {
     pub(super) code_lines: BTreeSet<usize>,
     /// The indices of the lines in the code blocks that run.
     pub(super) running_lines: BTreeSet<usize>,
+    /// The indices of the lines in the code blocks that `#! skip` leaves out.
+    skipped_lines: BTreeSet<usize>,
     /// The indices of the directives that were read.
     pub(super) directive_lines: BTreeSet<usize>,
     /// The tools that the page's shell commands start, each with the configuration that the command names, if any.
     starts: Vec<(Tool, Option<String>)>,
     /// The words that `#! shell` has declared, each with the number of the first line that declares it.
     shell_words: HashMap<String, usize>,
-    /// The number of the first line that starts a tool for a rehearsal whose session is not skipped.
-    pub(super) rehearsal_start: Option<usize>,
+    /// The indices of the lines with `#! real`.
+    real_lines: BTreeSet<usize>,
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,

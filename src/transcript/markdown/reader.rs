@@ -56,10 +56,6 @@ pub(super) struct Reader {
     pub(super) last_command: Option<usize>,
     /// The index of the last skipped element that has a command.
     pub(super) last_skipped: Option<usize>,
-    /// The number of the line that has started a rehearsal, until `quit` or another start ends it.
-    pub(super) open_rehearsal: Option<usize>,
-    /// The number of the line that has started a shell in a rehearsal, until that shell's `exit`.
-    pub(super) rehearsed_shell: Option<usize>,
     /// The index of the last line that has a directive in a comment.
     last_directive: Option<usize>,
     /// Whether any element of the page, above or below, has a command that is meant to run.
@@ -121,8 +117,6 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
         is_skip_distant: false,
         last_command: None,
         last_skipped: None,
-        open_rehearsal: None,
-        rehearsed_shell: None,
         last_directive: None,
         has_commands: elements.iter().any(has_prompt_or_run),
         is_in_session: false,
@@ -223,6 +217,7 @@ impl Reader {
             Some(PageDirective::Skip) => self.set_pending(index, Mode::Skip),
             Some(PageDirective::RunBlock) => self.set_pending(index, Mode::RunBlock),
             Some(PageDirective::Output) => self.set_pending(index, Mode::Output),
+            Some(PageDirective::Real) => drop(self.page.real_lines.insert(index)),
             Some(PageDirective::Run(typed)) => self.read_run_line(index, typed, Source::Hidden),
             Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::Malformed("var NAME=VALUE")),
             Some(PageDirective::Shell(words)) => self.page.add_shell_words(index + 1, words),
@@ -244,8 +239,8 @@ impl Reader {
                     self.page.has_cluster_in_block = true;
                 }
                 // A signature may approve a real change, so it counts as a step that readers must be able to see.
-                let is_hidden_step =
-                    role == Role::Hidden && matches!(Action::in_line(line), Some(Action::Sign(_)));
+                let is_in_comment = self.last_directive == Some(index);
+                let is_hidden_step = is_in_comment && matches!(Action::in_line(line), Some(Action::Sign(_)));
                 let source = if is_hidden_step { Source::Hidden } else { Source::Prompted };
                 self.set(index, ParsedLine { source, ..ParsedLine::new(LineKind::Directive, line) }, role);
             }
@@ -305,7 +300,6 @@ impl Reader {
 
     fn read_block(&mut self, block: &CodeBlock) {
         let (index, mode) = self.pending.take().unwrap_or((block.start, Mode::Session));
-        self.find_rehearsal(block);
         // A command in the line of the opening fence would not run.
         if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
             self.fail(block.start, error);

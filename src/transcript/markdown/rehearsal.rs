@@ -1,94 +1,171 @@
-//! Finds the shell command by which a file starts a tool for a rehearsal, such as `cloudhsm_mgmt_util prod --rehearse`.
+//! Finds the shell command by which a file starts a rehearsal, such as `cloudhsm_mgmt_util prod --rehearse`.
 //!
 //! `check` runs no shell command, and sends every session to the cluster of `--config`. The session below such a command
 //! would therefore run for real.
+//!
+//! A page may rehearse a change in skipped blocks, and then make it. A wrong guess at the end of the rehearsal would
+//! run a rehearsed step. So only `#! real` ends a rehearsal, unless the page shows the end of a tool's own session.
 
-use super::element::{CodeBlock, Element};
-use super::lost_step::{Joined, joined_lines};
-use super::reader::Reader;
+use std::ops::Range;
+
+use super::Page;
 use super::shell_line::{started_tool, tool_of_program};
 use crate::runner::REHEARSE;
-use crate::tools::{Intent, Step};
+use crate::tools::{Intent, Step, Tool};
 use crate::transcript::line::{command, shell_command, tool_of};
+use crate::transcript::read::layout::Layout;
 
 /// The subcommands that rehearse a file of their own, and no session that the page shows.
 const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
 
-/// The names of shells, and of the variable that names the user's shell.
-const SHELLS: [&str; 8] = ["SHELL", "bash", "dash", "fish", "ksh", "pwsh", "sh", "zsh"];
+/// The characters that separate a shell's commands.
+const COMMAND_ENDS: [char; 5] = [';', '|', '&', '(', ')'];
 
 /// The characters besides whitespace that end a shell's word, or only quote it.
-const WORD_ENDS: [char; 9] = [';', '|', '&', '(', ')', '<', '>', '"', '\''];
+const WORD_ENDS: [char; 4] = ['<', '>', '"', '\''];
 
-impl Reader {
-    /// Call this for each block that is not skipped.
-    pub(super) fn find_rehearsal(&mut self, block: &CodeBlock) {
-        for line in joined_lines(block) {
-            self.follow_session(&line);
-            let is_read = intent_of(&line).is_some_and(|intent| intent.step() == Step::Read);
-            let may_change = command(line.text.trim_start()).is_some() && !is_read;
-            if may_change || starts_rehearsal(&line.text) {
-                self.page.rehearsal_start = self.page.rehearsal_start.or(self.open_rehearsal);
+/// What a command runs in a rehearsal.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rehearsed {
+    /// The rehearsal ends with this tool's session.
+    Tool(Tool),
+    /// Any other program may be a shell, in which all tools are rehearsed.
+    Other,
+}
+
+/// The rehearsals that a page has started and not ended, each with the number of the line that starts it.
+#[derive(Default)]
+struct Open(Vec<(usize, Rehearsed)>);
+
+/// Returns the number of the line that starts a rehearsal, if the page must not run for real because of it. That is so
+/// if the line is code that is not skipped, or if `check` would change something before the rehearsal has ended.
+pub(in crate::transcript) fn rehearsal_in_page(layout: &Layout, page: &Page) -> Option<usize> {
+    let saved = Vec::from_iter(layout.lines.iter().map(|line| line.saved.as_str()));
+    let mut open = Open::default();
+    for (indices, text) in joined(&saved, &['>', ' ']) {
+        let index = indices.start;
+        if page.real_lines.contains(&index) {
+            open.0.clear();
+        }
+
+        let is_skipped = page.skipped_lines.contains(&index);
+        // In a block that runs, a line without a prompt is output. Elsewhere, it may be any shell command.
+        let may_be_for_shell = !page.running_lines.contains(&index) && !text.starts_with('#');
+        if !page.code_lines.contains(&index) {
+            // Inline code may be wrapped.
+            let next = saved.get(indices.end).filter(|_| !page.code_lines.contains(&indices.end));
+            let text = format!("{text} {}", next.map_or("", |line| line.trim_start_matches(['>', ' '])));
+            open.0.extend(rehearsed_in_prose(&text).map(|started| (index + 1, started)));
+        } else if let Some(started) = rehearsed(&text, may_be_for_shell) {
+            if !is_skipped {
+                return Some(index + 1);
             }
+            open.0.push((index + 1, started));
+        } else {
+            open.follow(&text, is_skipped);
+        }
+
+        let is_read = |tool: Tool, typed| tool.intent(typed).is_some_and(|it| it.step() == Step::Read);
+        let mut commands = layout.lines.get(indices)?.iter().filter_map(|line| line.parsed.command());
+        if let Some((start, _)) = open.0.first()
+            && commands.any(|(tool, typed)| !is_read(tool, typed))
+        {
+            return Some(*start);
         }
     }
+    None
+}
 
-    /// Call this for each skipped element. A rehearsal that it starts, and does not end, goes on in the next block.
-    pub(super) fn skip_rehearsal(&mut self, element: &Element) {
-        if let Element::Code(block) = element {
-            joined_lines(block).iter().for_each(|line| self.follow_session(line));
-        }
-    }
+/// Returns the number of the first line that starts a rehearsal in a text that is no page, such as a transcript. That
+/// line may be prose or a comment, because `check` asks for a `#` before a shell command.
+pub(crate) fn rehearsal_in_lines<'l>(lines: impl Iterator<Item = &'l str>) -> Option<usize> {
+    let lines = Vec::from_iter(lines);
+    let (indices, _) = joined(&lines, &['#', '>', ' ']).find(|(_, text)| rehearsed(text, false).is_some())?;
+    Some(indices.start + 1)
+}
 
-    fn follow_session(&mut self, line: &Joined) {
-        let typed = shell_command(line.text.trim_start()).unwrap_or_default();
-        if starts_rehearsal(&line.text) {
-            self.open_rehearsal = Some(line.indices.start + 1);
-            self.rehearsed_shell =
-                self.rehearsed_shell.or(self.open_rehearsal.filter(|_| runs_shell(&line.text)));
-        } else if typed.split_whitespace().next() == Some("exit") {
-            self.open_rehearsal = None;
-            self.rehearsed_shell = None;
-        } else if intent_of(line) == Some(Intent::Quit) || started_tool(&line.text).is_some() {
-            self.open_rehearsal = self.rehearsed_shell;
+impl Open {
+    /// Ends the rehearsal of a tool if a line of code quits that tool, or starts it again at a shell's prompt.
+    fn follow(&mut self, line: &str, is_skipped: bool) {
+        let typed = command(line).map(|(prompt, typed)| (tool_of(prompt), typed));
+        let quitting = typed.filter(|(tool, typed)| tool.intent(typed) == Some(Intent::Quit));
+        let started = shell_command(line).and_then(started_tool);
+        let Some(tool) = quitting.map(|(tool, _)| tool).or(started) else { return };
+
+        if started.is_some() && is_skipped {
+            // This may be a session in another terminal, whose `quit` would seem to end the rehearsal.
+            for (_, rehearsed) in self.0.iter_mut().filter(|(_, it)| *it == Rehearsed::Tool(tool)) {
+                *rehearsed = Rehearsed::Other;
+            }
+        } else {
+            self.0.retain(|(_, it)| *it != Rehearsed::Tool(tool));
         }
     }
 }
 
-/// Returns whether the command after `--` is an interactive shell. Accepts `-- bash -l`; rejects `-- bash change.sh`.
-fn runs_shell(line: &str) -> bool {
-    let words = line.split_whitespace().skip_while(|word| *word != "--").skip(1);
-    let mut words = words.take_while(|word| !word.starts_with('#'));
-    let program = words.next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
-    SHELLS.contains(&program.trim_matches(['"', '$', '{', '}'])) && words.all(|word| word.starts_with('-'))
+/// Joins each line with those that continue it after a backslash, without the `marks` with which each begins. Each text
+/// comes with the indices of its lines.
+fn joined(lines: &[&str], marks: &[char]) -> impl Iterator<Item = (Range<usize>, String)> {
+    lines.split_inclusive(|line| !line.trim_end().ends_with('\\')).scan(0..0, move |indices, group| {
+        *indices = indices.end..indices.end + group.len();
+        let parts = group.iter().map(|line| line.trim_start_matches(marks).trim().trim_suffix('\\'));
+        Some((indices.clone(), Vec::from_iter(parts).join(" ")))
+    })
 }
 
-fn intent_of(line: &Joined) -> Option<Intent> {
-    command(line.text.trim_start()).and_then(|(prompt, typed)| tool_of(prompt).intent(typed))
+/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:". A command without a
+/// cluster is only mentioned, and a tool that reads a file with `-f` has no session that the page could show.
+fn rehearsed_in_prose(text: &str) -> impl Iterator<Item = Rehearsed> {
+    text.split('`').filter_map(|part| {
+        let started = rehearsed(part, false)?;
+        let mut arguments = part.split_whitespace().skip(1);
+        let has_cluster = arguments.any(|word| word != "exec" && !word.starts_with('-'));
+        (has_cluster && (has_exec(&words(part)) || started_tool(part).is_some())).then_some(started)
+    })
 }
 
-/// Returns whether a line runs a tool, or `hsmd exec`, with `--rehearse`. In a sentence, a command is only mentioned if
-/// it stands in backticks, which keep its first and last word from matching.
+/// Returns what a line runs in a rehearsal, if anything. A command in backticks does not count, because they keep its
+/// first and last word from matching.
 ///
-/// After a shell's prompt, any program may be an alias or a wrapper of a tool. That does not hold for `--dry-run`, which
+/// In a line for a shell, any program may be an alias or a wrapper of a tool. That does not hold for `--dry-run`, which
 /// many other programs have.
-pub(in crate::transcript) fn starts_rehearsal(line: &str) -> bool {
-    let words = line.split(|it: char| it.is_whitespace() || WORD_ENDS.contains(&it));
-    let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
-    let is_tool = |program: &str| tool_of_program(program).is_some();
-    let is_known = |pair: &[&str]| match *pair {
-        [program, next] => is_tool(program) || (program.rsplit('/').next(), next) == (Some("hsmd"), "exec"),
-        _ => false,
-    };
-    let is_for_session = |before: &[&str]| !before.iter().take(2).any(|word| WITHOUT_SESSION.contains(word));
-    match words.windows(2).position(is_known).and_then(|index| words.get(index..)) {
-        Some(call) => is_for_session(call) && call.iter().any(|word| REHEARSE.contains(word)),
-        None => {
-            let is_for_shell = shell_command(line.trim_start()).is_some() || line.starts_with('$');
-            let [option, _] = REHEARSE;
-            is_for_shell
-                && words.contains(&option)
-                && !words.iter().any(|word| WITHOUT_SESSION.contains(word))
-        }
+fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
+    let [unmistakable, _] = REHEARSE;
+    if !REHEARSE.iter().any(|option| line.contains(option)) {
+        return None;
     }
+    let is_for_shell =
+        may_be_for_shell || shell_command(line.trim_start()).is_some() || line.starts_with('$');
+    let has_subcommand = |words: &[&str]| words.iter().any(|word| WITHOUT_SESSION.contains(word));
+
+    // A command substitution, as in `cloudhsm_mgmt_util $(cat name) --rehearse`, has a command's end inside the call. So
+    // the whole line is tried, too.
+    line.split(COMMAND_ENDS).chain([line]).find_map(|call| {
+        let words = words(call);
+        let (before, rest) = words.split_at(words.iter().position(|word| REHEARSE.contains(word))?);
+        if has_exec(before) {
+            let program = rest.iter().skip_while(|word| **word != "--").nth(1);
+            return Some(
+                program.and_then(|it| tool_of_program(it)).map_or(Rehearsed::Other, Rehearsed::Tool),
+            );
+        }
+        let mut from_tool = before.iter().skip_while(|word| tool_of_program(word).is_none());
+        if let Some(tool) = from_tool.next().and_then(|word| tool_of_program(word)) {
+            let is_subcommand = from_tool.next().is_some_and(|word| WITHOUT_SESSION.contains(word));
+            return (!is_subcommand).then_some(Rehearsed::Tool(tool));
+        }
+        // A line of a program's help begins with an option.
+        let has_program = before.first().is_some_and(|word| !word.starts_with('-'));
+        (is_for_shell && has_program && rest.contains(&unmistakable) && !has_subcommand(before))
+            .then_some(Rehearsed::Other)
+    })
+}
+
+fn words(call: &str) -> Vec<&str> {
+    let ends_word = |it: char| it.is_whitespace() || WORD_ENDS.contains(&it) || COMMAND_ENDS.contains(&it);
+    call.split(ends_word).filter(|word| !word.is_empty()).collect()
+}
+
+fn has_exec(words: &[&str]) -> bool {
+    words.array_windows().any(|[program, next]| (program.rsplit('/').next(), *next) == (Some("hsmd"), "exec"))
 }

@@ -6,7 +6,7 @@
 use super::html::{Context, Renderer};
 use super::placeholders::accepts_with_samples;
 use crate::runner::Directive;
-use crate::tools::Tool;
+use crate::tools::{Tool, cmu};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{command, named_tool, prompt_of, tool_of};
 use crate::ui::sanitize::is_unsafe;
@@ -63,6 +63,7 @@ fn is_bare_prompt(text: &str) -> bool {
 pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Option<FindingKind> {
     let line = without_markers(line);
     let is_whole = |text: &str| {
+        let text = text.split(" #").next().unwrap_or_default();
         let Some((prompt, typed)) = command(text.trim_end().trim_end_matches('.')) else { return false };
         match tool_of(prompt) {
             Tool::Kmu => false,
@@ -81,9 +82,18 @@ pub(super) fn softened_unless_certain(line: &str, error: FindingKind) -> Option<
         command(&plain).map(|(_, typed)| typed)
     };
     // A line without a prompt has its error because it is a directive.
-    let is_like_step = typed.is_none_or(|typed| resembles_command(typed.trim_start_matches(['>', ' '])));
+    let is_like_step = typed.is_none_or(|typed| resembles_command(typed.trim_start_matches(['>', ' '])))
+        || command(&plain)
+            .is_some_and(|(prompt, typed)| tool_of(prompt) != Tool::Kmu && names_command(typed));
     let is_marked = leading_code(line).is_some_and(|(span, _)| !is_bare_prompt(span));
     (is_like_step && !is_marked).then_some(FindingKind::LikeStep)
+}
+
+/// Returns whether a text begins with a command's name, in any letter case. After an exact prompt such as
+/// `aws-cloudhsm>`, that makes a step, however wrong the rest is.
+fn names_command(typed: &str) -> bool {
+    let word = typed.split_whitespace().next().unwrap_or_default();
+    named_tool(typed).is_some() || cmu::COMMANDS.iter().any(|command| command.name.eq_ignore_ascii_case(word))
 }
 
 /// Splits a line into the inline code with which it begins, and the rest.

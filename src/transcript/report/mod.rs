@@ -3,7 +3,6 @@
 
 pub(super) mod diff;
 mod mask;
-mod named_handles;
 pub(super) mod playback;
 pub(super) mod stabilize;
 mod unmatched;

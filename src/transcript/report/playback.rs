@@ -6,7 +6,6 @@ use protocol::Secret;
 
 use super::diff::{OutputStarts, first_changed_command, first_difference, unified};
 use super::mask::Mask;
-use super::named_handles::NamedHandles;
 use super::stabilize::Wildcards;
 use super::unmatched::UnmatchedOutput;
 use crate::hsms::Unused;
@@ -25,6 +24,7 @@ use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis};
 use crate::transcript::missing_answer::InventedAnswer;
+use crate::transcript::named_handles::NamedHandles;
 use crate::transcript::parsed::Source;
 use crate::transcript::play::player::PlayedAs;
 
@@ -237,7 +237,11 @@ fn changes_with_wildcards(
     wildcards: &mut Wildcards,
     runner: &Runner,
 ) -> Vec<Change> {
-    let named = if runner.clusters.dev.is_none() { Some(NamedHandles::of(&log.entries)) } else { None };
+    let kept_lines = log.entries.iter().enumerate().filter_map(|(index, entry)| match entry {
+        Entry::Kept(line) => Some((index, line.as_str())),
+        Entry::Output(_) => None,
+    });
+    let named = runner.clusters.dev.is_none().then(|| NamedHandles::of(kept_lines));
     let mut all_changes = Vec::new();
     for (index, (entry, changes)) in log.entries.iter().zip(compared).enumerate() {
         if let Entry::Output(output) = entry

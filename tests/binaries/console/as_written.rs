@@ -1,5 +1,6 @@
 //! On a lasting cluster, a script runs as it is written, or stops.
 
+use testutils::cluster::PASSWORD;
 use testutils::test_keys::rsa_key;
 
 use super::lasting::{ALICE, DELETE_BOB, FILE, Lasting, OFFICER, PIPE, RECORD, assert_logged};
@@ -72,6 +73,8 @@ fn a_script_signs_with_a_key_file_but_a_page_does_not_do_so_unseen() {
         &lasting.run(&format!("{CHECK} page.md")).with_code(2),
         "a hidden line needs a test cluster",
     );
+    lasting.write("page.md", &format!("<!-- #! run -->\n```\n{OFFICER}{sign}\nlistUsers\n```\n"));
+    lasting.run(&format!("{CHECK} page.md")).with_code(0);
 }
 
 #[test]
@@ -115,6 +118,42 @@ fn a_script_that_demands_a_rehearsal_runs_only_where_nothing_lasts() {
 }
 
 #[test]
+fn no_line_above_a_demand_runs_for_real() {
+    let lasting = Lasting::new();
+    let delete_key = format!("loginHSM -u CU -s alice -p {PASSWORD}\ndeleteKey -k 6\n");
+    let delete_by_cli = format!(
+        "login --username admin --role admin --password {PASSWORD}\nuser delete --username bob --role crypto-user\n"
+    );
+    let cases = [
+        (PIPE.to_owned(), DELETE_BOB.to_owned()),
+        (RECORD.to_owned(), DELETE_BOB.to_owned()),
+        (format!("{FILE} --on-error continue"), DELETE_BOB.to_owned()),
+        (FILE.to_owned(), format!("{DELETE_BOB}quit\n")),
+        ("cloudhsm_mgmt_util cluster --yes -f - < script".to_owned(), DELETE_BOB.to_owned()),
+        (FILE.to_owned(), format!("#! tool key_mgmt_util\n{delete_key}")),
+        ("key_mgmt_util cluster scriptfile script".to_owned(), delete_key.clone()),
+        ("key_mgmt_util cluster < script".to_owned(), delete_key),
+        ("cloudhsm-cli --config cluster interactive < script".to_owned(), delete_by_cli),
+    ];
+    for (way, lines) in &cases {
+        assert_logged(&lasting.play(way, &format!("{lines}{DEMAND}")).with_code(2), "pass --rehearse");
+        assert!(!lasting.has_deleted_bob(), "{way}");
+        lasting.play(FILE, &format!("{ALICE}getKeyInfo 6\n")).with_code(0);
+    }
+
+    let latin1 = "(printf '#! options --rehearse # Pr\\374fung\\n'; cat script) > latin1";
+    lasting.play(&format!("{latin1}; cloudhsm_mgmt_util cluster --yes < latin1"), DELETE_BOB).with_code(2);
+    assert!(!lasting.has_deleted_bob());
+
+    // Reading ahead neither consumes the file, nor looks at the part that an earlier program has consumed.
+    for _ in 0..2 {
+        let way = "{ read -r first; cloudhsm_mgmt_util cluster --yes; } < script";
+        lasting.play(way, &format!("{DEMAND}{DELETE_BOB}")).with_code(0);
+        assert!(lasting.has_deleted_bob());
+    }
+}
+
+#[test]
 fn the_recording_of_a_rehearsal_is_replayed_only_as_one() {
     let lasting = Lasting::new();
     lasting.play(&format!("{RECORD} --rehearse > a.transcript"), DELETE_BOB).with_code(0);
@@ -153,6 +192,8 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
         ("a.transcript", format!("{start}{transcript}")),
         ("a.transcript", format!("# $ cloudhsm_mgmt_util cluster \\\n#     --rehearse\n{transcript}")),
         ("a.md", format!("{skip}{shell}{real}")),
+        ("a.md", format!("{skip}{shell}{skip}{}{real}", block("$ ssh signer\n$ exit\n"))),
+        ("a.md", block(start) + &real),
         ("a.md", format!("{skip}{shell}{skip}{}{real}", block(&format!("{start}aws-cloudhsm>quit\n")))),
         ("a.transcript", format!("# {start}{transcript}")),
         ("a.transcript", format!("{transcript}#! rehearse\naws-cloudhsm>quit\n")),
@@ -171,12 +212,83 @@ fn check_runs_nothing_of_a_file_that_starts_a_rehearsal() {
     lasting.write("a.md", &format!("{skip}{rehearsal}{}", block(LISTING)));
     lasting.run(&format!("{CHECK} a.md")).with_code(0);
     let ended = block(&format!("$ rsync --dry-run a b\n{start}{SESSION}aws-cloudhsm>quit\n"));
-    let left_shell = format!("{skip}{shell}{skip}{}{real}", block("$ exit\n"));
+    let left_shell = format!("{skip}{shell}{skip}{}<!-- #! real -->\n{real}", block("$ exit\n"));
     let ended_tool = format!("{mention}{skip}{ended}{}", block(SESSION));
     for page in [&ended_tool, &ended_tool, &left_shell] {
         lasting.write("a.md", page);
         lasting.run(&format!("{CHECK} a.md")).with_code(0);
         assert!(lasting.has_deleted_bob());
+    }
+}
+
+#[test]
+fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
+    let lasting = Lasting::new();
+    let block = |lines: &str| format!("```console\n{lines}\n```\n\n");
+    let skipped = |lines: &str| format!("<!-- #! skip -->\n{}", block(lines));
+    let start = "$ cloudhsm_mgmt_util cluster --rehearse";
+    let real = block(&format!("$ cloudhsm_mgmt_util cluster\n{SESSION}"));
+    let shells = ["-- bash --rcfile rc", "-- env PS1=x bash", "-- tmux", "-- bash | tee log", "bash"];
+    let in_shell =
+        shells.map(|shell| (skipped(&format!("$ hsmd exec --rehearse cluster {shell}")), real.clone()));
+    let in_tool = [
+        format!("<!-- #! skip -->\n=== \"Linux\"\n\n    ```console\n    {start}\n    ```\n\nThen:\n\n"),
+        format!("<!-- #! skip -->\n<pre>\n{start}\n</pre>\n\n"),
+        skipped(start) + &skipped("$ key_mgmt_util cluster\nCommand: exit"),
+        skipped("$ cmu cluster --rehearse  # check first"),
+        skipped("cmu cluster --rehearse"),
+        skipped("$ ./console.sh --dry-run --rehearse"),
+        skipped(&format!("{start}\n$ ls\ncloudhsm_mgmt_util")),
+        skipped(start) + &skipped("$ cloudhsm_mgmt_util cluster\naws-cloudhsm>quit"),
+        "Start ``cloudhsm_mgmt_util cluster\n--rehearse``, and enter:\n\n".to_owned(),
+        "Start `cloudhsm_mgmt_util cluster --rehearse`, and enter:\n\n".to_owned(),
+        skipped("$ cloudhsm_mgmt_util $(cat name) --rehearse"),
+        skipped("$ cloudhsm_mgmt_util check a.md && cloudhsm_mgmt_util cluster --rehearse"),
+    ];
+    let without_prompts = (skipped(start), format!("<!-- #! run -->\n{}", block(DELETE_BOB)));
+
+    let in_tool = in_tool.map(|rehearsal| (rehearsal, block(SESSION)));
+    for (rehearsal, steps) in in_shell.into_iter().chain(in_tool).chain([without_prompts]) {
+        lasting.write("a.md", &format!("{rehearsal}{steps}"));
+        assert_logged(&lasting.run(&format!("{CHECK} a.md")).with_code(2), "<!-- #! real -->");
+        assert!(!lasting.has_deleted_bob(), "{rehearsal}");
+
+        lasting.write("a.md", &format!("{rehearsal}<!-- #! real -->\n{steps}"));
+        lasting.run(&format!("{CHECK} a.md")).with_code(0);
+        assert!(lasting.has_deleted_bob(), "{rehearsal}");
+    }
+
+    for without_session in [
+        skipped("$ cloudhsm_mgmt_util check --rehearse a.md"),
+        skipped("$ hsmd exec --rehearse cluster -- cloudhsm-cli interactive\naws-cloudhsm > quit"),
+        skipped("      --rehearse   Run on throw-away copies"),
+        "First try `cloudhsm_mgmt_util cluster --rehearse -f leaver.txt`.\n\n".to_owned(),
+        "`cloudhsm_mgmt_util --rehearse` and `hsmd exec --rehearse` only show the changes.\n\n".to_owned(),
+    ] {
+        lasting.write("a.md", &(without_session + &block(SESSION)));
+        lasting.run(&format!("{CHECK} a.md")).with_code(0);
+        assert!(lasting.has_deleted_bob());
+    }
+}
+
+#[test]
+fn an_update_does_not_change_the_older_key_that_has_the_recorded_handle() {
+    let lasting = Lasting::new();
+    let script = |key: &str| {
+        format!(
+            "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\ngenSymKey -t 31 -s 32 -l new\n\
+             #! tool cloudhsm_mgmt_util\n{ALICE}shareKey {key} bob 1\n"
+        )
+    };
+    let recorded = lasting.play(RECORD, &script("7")).with_code(0).stdout;
+    lasting.write("a.transcript", &recorded);
+    lasting.play(FILE, &format!("{ALICE}shareKey 7 bob 0\n")).with_code(0);
+
+    for _ in 0..2 {
+        let refused = lasting.run(&format!("{CHECK} --update a.transcript")).with_code(1);
+        assert_logged(&refused, "the new key's handle is not 7");
+        assert!(!lasting.play(FILE, &format!("{ALICE}listKeys\n")).stdout.contains("bob"));
+        assert_eq!(lasting.run("cat a.transcript").stdout, recorded);
     }
 }
 
@@ -215,11 +327,14 @@ fn a_command_below_exit_holds_back_the_deletions_of_later_files() {
     let ended = lasting.play(&files, &format!("{export}extractMaskedObject -o 6 -out saved\n")).with_code(1);
     assert_logged(&ended, "later:1: deleteKey failed: not run, because script:4 was not run");
 
-    assert_logged(&lasting.play(&files, &format!("{export}{DEMAND}")).with_code(1), "script:4 was not run");
+    assert_logged(&lasting.play(&files, &format!("{export}{DEMAND}")).with_code(2), "script:4: #! options");
 
     lasting.write("script", export);
     let slowly = "mkfifo slow; (cat script; sleep 0.3; echo findKey) > slow & cloudhsm_mgmt_util cluster -f slow -f later";
     assert_logged(&lasting.run(slowly).with_code(1), "slow:4 was not run");
+
+    let piped = "(cat script; sleep 0.3; echo findKey) | cloudhsm_mgmt_util cluster -f - -f later";
+    assert_logged(&lasting.run(piped).with_code(1), "stdin:4 was not run");
 
     lasting.play(&files, &format!("{export}\n# The end.\n")).with_code(0);
 }

@@ -4,29 +4,27 @@ use std::collections::HashMap;
 
 use crate::runner::Action;
 use crate::tools::Tool;
-use crate::transcript::journal::Entry;
 use crate::transcript::line::{LineKind, command, tool_of};
 use crate::ui::hex::parse_number;
 use protocol::key::KeyHandle;
 
-/// Each handle that a line names, with the index of the last such entry.
+/// Each handle that a line names, with the position of the last such line.
 pub(super) struct NamedHandles(HashMap<u32, usize>);
 
 impl NamedHandles {
-    pub(super) fn of(entries: &[Entry]) -> Self {
+    /// Reads the lines that are not output, in order. Each comes with its position.
+    pub(super) fn of<'l>(lines: impl Iterator<Item = (usize, &'l str)>) -> Self {
         let mut named = HashMap::new();
-        for (index, entry) in entries.iter().enumerate() {
-            if let Entry::Kept(line) = entry {
-                let numbers = key_words(line.trim_end()).into_iter().flat_map(|word| word.split([',', '-']));
-                named.extend(numbers.filter_map(parse_number::<u32>).map(|handle| (handle, index)));
-            }
+        for (position, line) in lines {
+            let numbers = key_words(line.trim_end()).into_iter().flat_map(|word| word.split([',', '-']));
+            named.extend(numbers.filter_map(parse_number::<u32>).map(|handle| (handle, position)));
         }
         Self(named)
     }
 
-    /// Returns whether a line below the entry with this index names the handle.
-    pub(super) fn is_below(&self, index: usize, handle: KeyHandle) -> bool {
-        self.0.get(&handle.0).is_some_and(|last| *last > index)
+    /// Returns whether a line below this position names the handle.
+    pub(super) fn is_below(&self, position: usize, handle: KeyHandle) -> bool {
+        self.0.get(&handle.0).is_some_and(|last| *last > position)
     }
 }
 
