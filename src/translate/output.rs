@@ -12,6 +12,7 @@ use super::source::{Session, Shell, Source, ToolCall, may_hold_password};
 use super::state::{Origin, Variable};
 use super::variable::{Expansion, is_name_character, substitute};
 use super::{Rewrite, Step, Translated, Translation};
+use crate::runner::{Directive, REHEARSE};
 
 /// The first command of an incomplete translation.
 const STOP: &str =
@@ -174,7 +175,7 @@ pub(super) fn call(old: &Session, new: &Translated, on_failure: &str) -> String 
     let without_sudo = "";
     let delimiter = match &old.call {
         Some(ToolCall { document: None, .. }) => {
-            return format!("{}{on_failure}\n", pipeline(new, without_sudo));
+            return format!("{}{on_failure}\n", pipeline(old, new, without_sudo));
         }
         Some(ToolCall { document: Some(document), .. }) => document.delimiter.as_str(),
         // The session does not come from a shell script.
@@ -208,7 +209,7 @@ fn with_calls_replaced(source: &Source, shell: &Shell, sessions: &[Translated]) 
         let Some(call) = &old.call else { continue };
         let sudo = if call.has_sudo { "sudo " } else { "" };
         let Some(document) = &call.document else {
-            edits.push((call.words.clone(), pipeline(new, sudo)));
+            edits.push((call.words.clone(), pipeline(old, new, sudo)));
             continue;
         };
         // Turn `<<'END'` into `<<END`, because the shell has to expand the password variables.
@@ -241,6 +242,8 @@ fn body(old: &Session, new: &Translated, special: &str) -> String {
     let lines = old.commands.iter().zip(&new.steps).flat_map(|(command, step)| {
         let comment = if !command.is_comment() {
             comment(step)
+        } else if Directive::is_demand(&command.line) {
+            None
         } else if may_hold_password(&command.line) {
             Some(REDACTED_COMMENT.to_owned())
         } else {
@@ -250,18 +253,29 @@ fn body(old: &Session, new: &Translated, special: &str) -> String {
         let comment = comment.map(|text| escaped(&text, special));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.render(special)))
     });
-    lines.map(|line| line + "\n").collect()
+    demand(old).into_iter().chain(lines).map(|line| line + "\n").collect()
 }
 
 /// Renders a session as `printf` piped into `cloudhsm-cli`. This replaces a call that had no here-document. More shell
 /// code may follow such a call on its line, so a here-document would not fit there.
-fn pipeline(new: &Translated, sudo: &str) -> String {
+fn pipeline(old: &Session, new: &Translated, sudo: &str) -> String {
     let lines = new.steps.iter().flat_map(|step| {
         let comment = comment(step).map(|item| escaped(&item, IN_DOUBLE_QUOTES));
         comment.into_iter().chain(step.new.lines().iter().map(|line| line.render(IN_DOUBLE_QUOTES)))
     });
-    let lines: String = lines.map(|line| format!("    \"{line}\" \\\n")).collect();
+    let lines: String =
+        demand(old).into_iter().chain(lines).map(|line| format!("    \"{line}\" \\\n")).collect();
     format!("printf '%s\\n' \\\n{lines}    | {}", program(new, sudo))
+}
+
+/// Returns the line that demands a rehearsal, if the old session has one anywhere. The line must come first, because
+/// `cloudhsm-cli` cannot read ahead in a pipe or a here-document.
+fn demand(old: &Session) -> Option<String> {
+    let [option, _] = REHEARSE;
+    old.commands
+        .iter()
+        .any(|command| Directive::is_demand(&command.line))
+        .then(|| format!("#! options {option}"))
 }
 
 /// Returns the comment that explains a step. It cites the old line by number, because the line may contain a password.

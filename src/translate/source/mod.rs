@@ -20,6 +20,8 @@ use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
+use crate::transcript::markdown::rehearsal_in_lines;
+use crate::ui::REHEARSAL;
 use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
 
@@ -184,11 +186,13 @@ impl Source {
             shell::read(&text, position, &mut source);
         } else if has_interpreter(&["expect"]) || has_code_line(|line| line.starts_with("spawn ")) {
             expect::read(&text, &mut source);
+            source.flag_rehearsal(&text);
         } else if interpreter.is_some() {
             source.flag(1, USE_COMMAND_LOG);
         } else if has_code_line(|line| command(line).is_some()) {
             // Some line begins with a prompt, such as `aws-cloudhsm>`.
             saved::read(&text, &mut source);
+            source.flag_rehearsal(&text);
         } else if has_code_line(|line| shell::suggests_shell(line) && Tool::of(line).command(line).is_none())
         {
             // Some line is no command of an old tool, and has a tool's name or a here-document.
@@ -246,6 +250,16 @@ impl Source {
             Some(_) => self.flag(number, "this directive has no translation"),
         }
         true
+    }
+
+    /// Flags the line that starts a rehearsal, or else one that only a rehearsal prints. The translation would do for
+    /// real what the old tool did to a copy.
+    fn flag_rehearsal(&mut self, text: &str) {
+        let notice =
+            || numbered(text).find(|(_, line)| line.trim_start().trim_prefix('[').starts_with(REHEARSAL));
+        if let Some(number) = rehearsal_in_lines(text.lines()).or_else(|| Some(notice()?.0)) {
+            self.flag(number, "this was a rehearsal, but the translation would act for real");
+        }
     }
 
     /// Flags a line. If the line already has a reason, that reason stays.

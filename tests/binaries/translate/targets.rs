@@ -85,7 +85,8 @@ fn no_option_hides_the_configuration_of_a_saved_session() {
     }
 
     for options in all {
-        let new = Case::new(&session(&format!("{options} staging.cfg"), &[])).translate(&[]).with_code(0);
+        let code = if options.starts_with("--rehearse") { 4 } else { 0 };
+        let new = Case::new(&session(&format!("{options} staging.cfg"), &[])).translate(&[]).with_code(code);
         assert!(new.stdout.contains("--config \"$CLI_CONFIG_STAGING\""), "{options}: {}", new.stdout);
     }
 }
@@ -126,4 +127,34 @@ fn the_name_in_a_command_log_overrides_an_earlier_listing() {
     let old = session("", &["bob", "bob"]) + SHARE + "# user 4 is CU carol\n";
     let new = Case::new(&old).translate(&[]).with_code(0).stdout;
     assert!(new.contains("--username carol "), "{new}");
+}
+
+#[test]
+fn a_rehearsal_is_not_translated_into_a_real_run() {
+    let saved = "aws-cloudhsm>loginHSM CO admin ********\naws-cloudhsm>deleteUser CU bob\n";
+    let sent = "send \"loginHSM CO admin password1\\r\"\nsend \"deleteUser CU bob\\r\"\n";
+    for old in [
+        format!("$ cloudhsm_mgmt_util prod --rehearse\n{saved}"),
+        format!("$ cloudhsm_mgmt_util --dry-run prod\n{saved}"),
+        format!("$ cloudhsm_mgmt_util prod \\\n> --rehearse\n{saved}"),
+        format!("# cloudhsm_mgmt_util prod --rehearse\n{saved}"),
+        format!("$ hsmd exec --rehearse prod -- bash\n$ cloudhsm_mgmt_util prod\n{saved}"),
+        format!("REHEARSAL on throw-away copies of 2 HSMs. The real HSMs do not change.\n{saved}"),
+        format!("spawn cloudhsm_mgmt_util --rehearse\n{sent}"),
+    ] {
+        let new = Case::new(&old).translate(&[]).with_code(4).stdout;
+        assert!(new.contains("# TODO line 1: this was a rehearsal"), "{new}");
+    }
+    Case::new(&format!("$ rsync --dry-run a b\n$ cloudhsm_mgmt_util prod\n{saved}"))
+        .translate(&[])
+        .with_code(0);
+
+    let piped = "#!/bin/sh\nprintf '%s\\n' '#! options --rehearse' 'loginHSM CO admin password1' 'deleteUser CU bob' \
+                 | cloudhsm_mgmt_util\n";
+    let new = Case::new(piped).translate(&[]).with_code(0).stdout;
+    assert!(new.contains("printf '%s\\n' \\\n    \"#! options --rehearse\" \\\n"), "{new}");
+    let late =
+        "#!/bin/sh\ncloudhsm_mgmt_util <<END\nloginHSM CO admin password1\n#! options --rehearse\nEND\n";
+    let new = Case::new(late).translate(&[]).with_code(0).stdout;
+    assert!(new.contains("<<END\n#! options --rehearse\nlogin "), "{new}");
 }
