@@ -1,5 +1,6 @@
 //! `hsmd`: the software HSM and its administration commands.
 
+mod address;
 mod audit;
 mod backup;
 mod child;

@@ -11,7 +11,7 @@ use hsmd::storage::directory::present_hsm_directories;
 use rustix::process::geteuid;
 
 use super::detach::{self, Spawned};
-use super::drift::{self, Compared, users_hash};
+use super::drift;
 use super::error::HsmdError;
 use super::log::{LogFormat, report, warn};
 use super::print;
@@ -93,11 +93,7 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
 /// Names the running members that have missed a change of users.
 fn warn_of_drift(cluster: &Path, format: LogFormat) {
     let members = list_members(cluster).unwrap_or_default();
-    let usable = members.iter().enumerate().filter(|(_, member)| member.settings.is_ok());
-    let running = in_parallel(usable, |(server, ListedMember { directory, .. })| {
-        Some(Compared { server, directory, hash: users_hash(directory)? })
-    });
-    for warning in drift::compare(cluster, &Vec::from_iter(running.into_iter().flatten())).warnings {
+    for warning in drift::compare(cluster, &members, &drift::probe(&members)).warnings {
         warn(&warning, format);
     }
 }

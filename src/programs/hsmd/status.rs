@@ -5,18 +5,15 @@ use std::path::Path;
 use serde::Serialize;
 
 use files::unreadable;
-use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
-use hsmd::serving::control::ailment;
+use hsmd::provisioning::member_list::{MemberDefect, list_members};
 use hsmd::serving::socket::is_served;
-use hsmd::storage::directory::{DirectoryError, member_number};
-use protocol::device::Member;
+use hsmd::storage::directory::DirectoryError;
 
-use super::drift::{self, Compared, users_hash};
+use super::address::address;
+use super::drift::{self, Probe};
 use super::error::HsmdError;
 use super::log::{LogFormat, warn};
 use super::print;
-use super::running::in_parallel;
-use crate::hsms::dev::temporary_sockets;
 
 pub(super) const DETAILS: &str = "\
 The exit code is 0 if all HSMs run and are healthy, and 1 if one is stopped or damaged.
@@ -37,21 +34,14 @@ struct Row {
 
 pub(super) fn run(dir: &Path, json: bool, format: LogFormat) -> Result<(), HsmdError> {
     let members = list_members(dir)?;
-    // An HSM that hangs takes seconds to find out, so all are asked at once.
-    let probes = in_parallel(&members, |hsm| match ailment(&hsm.directory) {
-        Some(ailment) => (Some(ailment), None),
-        None => (None, users_hash(&hsm.directory).filter(|_| hsm.settings.is_ok())),
-    });
-    let healthy = members.iter().zip(&probes).enumerate().filter_map(|(server, (hsm, (_, hash)))| {
-        Some(Compared { server, directory: &hsm.directory, hash: (*hash)? })
-    });
-    let drift = drift::compare(dir, &Vec::from_iter(healthy));
+    let probes = drift::probe(&members);
+    let drift = drift::compare(dir, &members, &probes);
 
     let mut rows = Vec::new();
     let mut errors = Vec::new();
     let mut stopped = Vec::new();
     let mut ailing = Vec::new();
-    for (server, (hsm, (ailment, _))) in members.into_iter().zip(probes).enumerate() {
+    for (position, (hsm, Probe { ailment, .. })) in members.into_iter().zip(probes).enumerate() {
         let damaged = || Some("its settings are damaged".to_owned());
         let (state, problem) = match (&hsm.settings, is_served(&hsm.directory)) {
             (Err(MemberDefect::Missing(_)), _) => ("missing", None),
@@ -65,7 +55,7 @@ pub(super) fn run(dir: &Path, json: bool, format: LogFormat) -> Result<(), HsmdE
             (Ok(_), Ok(true)) => {
                 ailing.extend(ailment.map(|_| hsm.name()));
                 let missed =
-                    drift.behind.contains(&server).then(|| "it has missed a change of users".to_owned());
+                    drift.behind.contains(&position).then(|| "it has missed a change of users".to_owned());
                 ("running", ailment.map(|ailment| ailment.to_string()).or(missed))
             }
             (Ok(_), Ok(false)) => {
@@ -87,16 +77,6 @@ pub(super) fn run(dir: &Path, json: bool, format: LogFormat) -> Result<(), HsmdE
     }
     HsmdError::of_all(errors)?;
     if ailing.is_empty() { Ok(()) } else { Err(HsmdError::Unhealthy(ailing)) }
-}
-
-/// Returns the address at which clients reach an HSM. Under `hsmd exec`, the member's own address is only a name, and
-/// the HSM listens on an ephemeral port.
-fn address(hsm: &ListedMember, member: &Member) -> String {
-    let sockets = temporary_sockets(&hsm.directory).unwrap_or_default();
-    match member_number(&hsm.name()).and_then(|number| sockets.get(number as usize)) {
-        Some(socket) => socket.to_string(),
-        None => format!("{}:{}", member.hostname, member.port),
-    }
 }
 
 fn table(rows: &[Row]) -> String {

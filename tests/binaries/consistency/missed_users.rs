@@ -2,7 +2,7 @@
 
 use std::assert_matches;
 
-use testutils::cluster::{Cluster, PASSWORD};
+use testutils::cluster::{Cluster, PASSWORD, edit_servers};
 use testutils::process::{Exited, console, hsmd, kmu, run, utf8};
 
 use super::direction::steps;
@@ -41,6 +41,53 @@ fn status_and_start_name_the_member_and_their_repair_works() {
             .with_code(0);
         assert_eq!(hsmd_on(&cluster, "status").with_code(0).stderr, "");
     }
+}
+
+#[test]
+fn no_repair_is_advised_while_a_member_with_later_changes_may_be_absent() {
+    let mut cluster = Cluster::populated(3);
+    cluster.stop(0);
+    let create = format!("loginHSM CO admin {PASSWORD}\ncreateUser CU eve crypto123\n");
+    run(&mut console(&[utf8(&cluster.config()), "--yes", "--allow-unreachable"]), &create).with_code(4);
+    cluster.start(0);
+    as_officer(&cluster, "server 2\ndeleteUser CU eve").with_code(0);
+    cluster.stop(2);
+
+    let warning = hsmd_on(&cluster, "status").with_code(1).stderr;
+    assert!(warning.contains("reaches every member") && !warning.contains("syncHSM"), "{warning}");
+
+    cluster.start(2);
+    let warning = hsmd_on(&cluster, "status").with_code(0).stderr;
+    as_officer(&cluster, &format!("{}\nexit\ncompareHSM", steps(&warning, "To repair"))).with_code(0);
+    assert!(!cluster.play("listUsers\n").stdout.contains("eve"));
+}
+
+#[test]
+fn the_repair_has_the_numbers_that_the_console_gives_to_the_members() {
+    let cluster = Cluster::populated(3);
+    as_officer(&cluster, "server 1\ndeleteUser CO carol\nserver 2\ndeleteUser CO carol").with_code(0);
+
+    edit_servers(&cluster, |servers| servers[0]["enable"] = "no".into());
+    let warning = hsmd_on(&cluster, "status").with_code(0).stderr;
+    assert!(warning.contains("reaches every member") && !warning.contains("syncHSM"), "{warning}");
+
+    edit_servers(&cluster, |servers| {
+        servers[0]["enable"] = "yes".into();
+        servers.reverse();
+    });
+    let warning = hsmd_on(&cluster, "status").with_code(0).stderr;
+    assert!(warning.contains("server 1, then syncHSM 2 users -delete"), "{warning}");
+    as_officer(&cluster, &format!("{}\nexit\ncompareHSM", steps(&warning, "To repair"))).with_code(0);
+}
+
+#[test]
+fn only_a_member_that_has_the_officer_gets_advice_about_an_earlier_password() {
+    let cluster = Cluster::populated(2);
+    as_officer(&cluster, "server 1\ncreateUser CO dave crypto123").with_code(0);
+    assert!(!hsmd_on(&cluster, "status").with_code(0).stderr.contains("enter instead"));
+
+    as_officer(&cluster, "server 1\nchangePswd CO carol crypto456").with_code(0);
+    assert!(hsmd_on(&cluster, "status").with_code(0).stderr.contains("enter instead"));
 }
 
 #[test]
