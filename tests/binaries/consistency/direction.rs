@@ -230,6 +230,21 @@ fn a_successor_inherits_no_share_that_could_return_from_the_clone() {
 }
 
 #[test]
+fn a_copy_that_would_end_a_quorum_names_the_way_forward() {
+    let setup = "#! setup createUser CU alice password1\n#! setup createUser CU bob password1\n\
+        #! setup loginHSM CU alice password1\n#! setup genSymKey -t 31 -s 32 -l payments -u 4 -m_value 2\n#! clone 1\n\
+        loginHSM CO admin password1\nserver 0\ndeleteUser CU bob -abandonKeys\ncreateUser CU bob password2\n";
+    let play = |lines: &str| run(&mut console(&["--dev", "1", "--yes"]), &format!("{setup}{lines}\n"));
+
+    for copy in ["syncHSM 1 -delete", "syncUser bob 1", "syncKey 6 1"] {
+        let log = play(copy).stderr;
+        assert!(!log.contains("Key 6 of admin"), "{log}");
+        let step = steps(&log, "on the destination too").replace("<user>", "bob");
+        play(&format!("{step}\nsyncHSM 1 -delete\nsyncHSM 1 -delete\nexit\ncompareHSM")).with_code(0);
+    }
+}
+
+#[test]
 fn a_successor_keeps_what_was_shared_with_her_again() {
     let family = Family::start();
     key_tool(&family.clusters[0].config(), "alice", "genSymKey -t 31 -s 32 -l ended -u 4").with_code(0);

@@ -143,6 +143,9 @@ fn for_remedy(
         Remedy::CloseSessions => account::close_sessions(session, failed, servers),
         Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
         Remedy::HandleTaken => Some(copying::handle_taken(session)),
+        Remedy::ShareFirst if failed.source.is_some() => {
+            Some(sharing::for_ended_quorum(session, failed.destination.as_slice()))
+        }
         Remedy::ShareFirst => sharing::for_needed_user(session, failed, servers),
         Remedy::GiveUpData if failed.source.is_some() => Some(remedy::COPY_LOSES_DATA.to_owned()),
         Remedy::GiveUpData => Some(remedy::TRUST_LOSES_DATA.to_owned()),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use super::copying::copy_users;
+use super::steps::on_each;
 use super::{FailedCommand, Session};
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::compare::format_servers;
@@ -70,6 +71,17 @@ pub(super) fn for_needed_user(
          {handle} <user> 1",
         shown(owner)
     ))
+}
+
+/// Returns the ways forward after these servers have refused a copy because a key's quorum needs a user whom the source
+/// has deleted.
+pub(in crate::tools::cmu) fn for_ended_quorum(session: &Session<'_>, destinations: &[usize]) -> String {
+    format!(
+        "On the destination, the copy would leave too few users for a key's quorum.\n\
+         If the key still works on the source, share it there with another CU, and copy it again.\n\
+         If the source has abandoned the key, give it up for good on the destination too: {}",
+        on_each(session, destinations, &["deleteUser CU <user> -abandonKeys".to_owned()])
+    )
 }
 
 /// An HSM refuses a whole unshare if one of the users has no share there. This says which servers do share the key

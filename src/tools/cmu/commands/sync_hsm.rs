@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::tools::Permit;
 use crate::tools::cmu::advice::direction::source_repairs;
+use crate::tools::cmu::advice::sharing::for_ended_quorum;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
@@ -326,6 +327,12 @@ impl SyncRun<'_, '_> {
         for result in results {
             let text = describe_result(self.session, result);
             self.session.console.print(&text);
+        }
+        let refusing =
+            Vec::from_iter(results.iter().filter(|it| it.would_end_quorum).map(|it| it.destination));
+        if !refusing.is_empty() {
+            let hint = for_ended_quorum(self.session, &refusing);
+            self.session.console.hint(&hint);
         }
         let is_interrupted = self.session.interrupt.is_raised();
         if is_interrupted || results.iter().any(|result| result.unfinished() > 0) {

@@ -16,6 +16,7 @@ use crate::tools::Permit;
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
+use protocol::Refusal;
 use protocol::direction::Planned;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
@@ -40,6 +41,8 @@ pub(super) struct TransferResult {
     pub(super) failed_users: Vec<(Name, String)>,
     /// The keys whose copy failed, each with the reason.
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
+    /// Whether a copy has failed because a key's quorum cannot do without a user.
+    pub(super) would_end_quorum: bool,
     /// The failure that ended copying to this server, if any.
     pub(super) lost: Option<ServerError>,
     /// The result of the deletions, if the plan has any.
@@ -62,6 +65,11 @@ impl TransferResult {
     fn from_results(plan: &CopyPlan, users: Destination<UserId>, keys: Destination<KeyHandle>) -> Self {
         let name =
             |id: UserId| plan.users.iter().find(|(other, ..)| *other == id).map(|(_, name, _)| name.clone());
+        let mut errors =
+            users.failed.iter().map(|(_, error)| error).chain(keys.failed.iter().map(|(_, error)| error));
+        let would_end_quorum = errors.any(|error| {
+            matches!(error, CopyError::Failed(ServerError::Refused(Refusal::KeyQuorumNeedsUser)))
+        });
         let failed_users = users.failed.into_iter();
         Self {
             destination: plan.destination,
@@ -81,6 +89,7 @@ impl TransferResult {
                 .into_iter()
                 .map(|(handle, reason)| (handle, describe_copy_error(&reason)))
                 .collect(),
+            would_end_quorum,
             lost: users.lost.or(keys.lost),
             deletions: None,
         }
