@@ -195,6 +195,11 @@ pub fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) 
     socket::request(directory, request, TIMEOUT)
 }
 
+/// Returns the snapshot of the HSM that is running in a directory, or `None` if none is.
+pub(crate) fn request_snapshot(directory: &Path) -> io::Result<Option<Bytes>> {
+    socket::request_bytes(directory, &ControlRequest::Snapshot, TIMEOUT)
+}
+
 /// Returns what ails the HSM of a directory. Returns `None` if the HSM is healthy, or is not running.
 #[must_use]
 pub fn ailment(directory: &Path) -> Option<Ailment> {

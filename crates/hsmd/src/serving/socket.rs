@@ -14,6 +14,7 @@ use std::os::unix::net;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use rustix::io::Errno;
 use serde::Serialize;
@@ -170,16 +171,50 @@ pub fn request<T: DeserializeOwned>(
     request: &impl Serialize,
     timeout: Duration,
 ) -> io::Result<Option<T>> {
+    request_with(directory, request, timeout, |stream| {
+        let mut bytes = Zeroizing::new(Vec::new());
+        stream.read_to_end(&mut bytes)?;
+        postcard::from_bytes_exact(&bytes).map_err(|_| version_mismatch())
+    })
+}
+
+/// Works like [`request`], for a response that is a long string of bytes. Those are read straight into a buffer of their size, whereas a
+/// growing buffer and the decoded copy would together take three times as much memory.
+pub(super) fn request_bytes(
+    directory: &Path,
+    request: &impl Serialize,
+    timeout: Duration,
+) -> io::Result<Option<Bytes>> {
+    request_with(directory, request, timeout, |stream| {
+        // The response begins with its length, which postcard writes in at most five bytes. The buffer also takes the
+        // bytes that have been read beyond the length.
+        let mut head = [0; 5];
+        stream.read_exact(&mut head)?;
+        let (length, start) = postcard::take_from_bytes::<u32>(&head).map_err(|_| version_mismatch())?;
+        let mut bytes = vec![0; length as usize];
+        Read::chain(start, stream).read_exact(&mut bytes)?;
+        Ok(bytes.into())
+    })
+}
+
+fn request_with<T>(
+    directory: &Path,
+    request: &impl Serialize,
+    timeout: Duration,
+    read_response: impl FnOnce(&mut net::UnixStream) -> io::Result<T>,
+) -> io::Result<Option<T>> {
     let Some(mut stream) = connect(directory)? else { return Ok(None) };
-    let bytes = exchange(&mut stream, request, timeout).map_err(|error| match error.kind() {
+    let response = send(&mut stream, request, timeout).and_then(|()| read_response(&mut stream));
+    response.map(Some).map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => io::Error::new(
             io::ErrorKind::TimedOut,
             format!("no response for {} s; is it suspended?", timeout.as_secs()),
         ),
-        io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe => version_mismatch(),
+        io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe | io::ErrorKind::UnexpectedEof => {
+            version_mismatch()
+        }
         _ => error,
-    })?;
-    postcard::from_bytes_exact(&bytes).map(Some).map_err(|_| version_mismatch())
+    })
 }
 
 /// Returns the error for a server of another release, which is common after an upgrade without a restart. That
@@ -231,19 +266,12 @@ fn temporary_link(directory: &Path) -> io::Result<TempPath> {
     Ok(tempfile::Builder::new().make(|link| symlink(&target, link))?.into_temp_path())
 }
 
-fn exchange(
-    stream: &mut net::UnixStream,
-    request: &impl Serialize,
-    timeout: Duration,
-) -> io::Result<Zeroizing<Vec<u8>>> {
+fn send(stream: &mut net::UnixStream, request: &impl Serialize, timeout: Duration) -> io::Result<()> {
     stream.set_read_timeout(Some(timeout))?;
     stream.set_write_timeout(Some(timeout))?;
     let request = postcard::to_vec(request).map_err(|_| io::ErrorKind::InvalidInput)?;
     stream.write_all(&request)?;
-    stream.shutdown(Shutdown::Write)?;
-    let mut bytes = Zeroizing::new(Vec::new());
-    stream.read_to_end(&mut bytes)?;
-    Ok(bytes)
+    stream.shutdown(Shutdown::Write)
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ use time::format_description::well_known::Rfc3339;
 use zeroize::Zeroizing;
 
 use super::pki::ManufacturerPki;
-use crate::serving::control::{self, ControlRequest};
+use crate::serving::control;
 use crate::storage::directory::{
     CA, CERTIFICATE, CSR, DirectoryError, FAMILY, KEY, MASTER, STORE, hsm_directories, read_settings,
 };
@@ -362,8 +362,7 @@ pub(super) fn read_hsm(directory: &Path) -> Result<Hsm, BackupError> {
 
 /// Returns the snapshot of a running HSM, or `None` if the HSM is stopped.
 fn request_snapshot(directory: &Path) -> Result<Option<Bytes>, BackupError> {
-    control::request(directory, &ControlRequest::Snapshot)
-        .map_err(|error| BackupError::Running(directory.to_owned(), error))
+    control::request_snapshot(directory).map_err(|error| BackupError::Running(directory.to_owned(), error))
 }
 
 /// Decodes the snapshot that a running HSM has sent.
