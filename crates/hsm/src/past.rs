@@ -26,7 +26,7 @@ impl Decide for RecallPast {
         {
             if let Some(of_key) = context.past_of_key(key) {
                 bytes = bytes.saturating_add(postcard::serialized_size(&of_key).unwrap_or_default());
-                past.keys.insert(key, of_key);
+                past.keys.insert(key, of_key.into());
             }
         }
         past.remaining = keys.collect();

@@ -170,11 +170,14 @@ impl Record {
 
     /// Returns the record as a client gets it.
     pub(crate) fn past(&self, properties: KeyProperties) -> KeyPast {
-        let held: BTreeSet<_> = self.known_rights().filter(|right| self.holds(right)).collect();
+        let mut held = Vec::from_iter(self.known_rights().filter(|right| self.holds(right)).cloned());
+        held.sort();
+        held.dedup();
+        let needs_entry = |(_, dots): &&(Right, Dots)| !dots.is_empty() || !self.migrated.is_empty();
         KeyPast {
             copies: self.copies.clone(),
-            held: held.into_iter().cloned().collect(),
-            rights: self.rights.iter().cloned().collect(),
+            held,
+            rights: self.rights.iter().filter(needs_entry).cloned().collect(),
             migrated: self.migrated.clone(),
             texts: [self.label.clone(), self.id.clone()],
             properties,

@@ -62,7 +62,7 @@ impl Evidence {
         if let (Some(objection), Restoring::Nothing) = (objection, restoring) {
             return Err(objection);
         }
-        let tombstones = self.members([route.destination]).filter_map(|(_, past)| past.keys.get(&key));
+        let tombstones = self.members([route.destination]).filter_map(|(_, past)| past.key(key));
         let last_deletion =
             tombstones.filter(|past| !past.copies.is_open()).map(|past| past.copies.latest_deletion()).max();
         let mut planned = Planned { last_deletion, restores: objection.is_some(), ..Planned::default() };
@@ -110,7 +110,7 @@ impl Evidence {
         let proves = |past: &KeyPast| {
             !past.copies.is_open() && !insertions.clone().joined(&past.copies).open_by_copy().is_open()
         };
-        let provers = members.filter(|(_, past)| past.keys.get(&key).is_some_and(proves));
+        let provers = members.filter(|(_, past)| past.key(key).is_some_and(proves));
         let prover = provers.map(|(number, _)| number).max_by_key(|number| *number == route.source);
         prover
             .filter(|_| objection.fate == Fate::Deleted)
@@ -130,7 +130,7 @@ impl Evidence {
     #[must_use]
     pub fn newest_key(&self, key: KeyRef, member: usize) -> Option<usize> {
         let members = self.members([member]);
-        let versions = members.clone().filter_map(|(number, past)| Some((number, past.keys.get(&key)?)));
+        let versions = members.clone().filter_map(|(number, past)| Some((number, past.key(key)?)));
         let is_held = |right: &Right| {
             !withdrawals(members.clone(), key, right).is_open()
                 && !is_denied_by_migration(members.clone(), key, right)
@@ -158,7 +158,7 @@ impl Evidence {
         let members = self.members([route.source, route.destination]);
         if is_denied_by_migration(members.clone(), key, right) {
             let lacks = |past: &KeyPast| !past.migrated.is_empty() && !past.held.contains(right);
-            let lacking = members.filter(|(_, past)| past.keys.get(&key).is_some_and(lacks));
+            let lacking = members.filter(|(_, past)| past.key(key).is_some_and(lacks));
             return self.weightiest(
                 route,
                 route.destination,
@@ -204,12 +204,12 @@ impl Evidence {
     }
 
     fn key(&self, key: KeyRef, number: usize) -> Option<&KeyPast> {
-        self.0.get(&number)?.past.keys.get(&key)
+        self.0.get(&number)?.past.key(key)
     }
 
     /// Returns the insertions of a key that the cluster of `member` knows of.
     fn insertions(&self, key: KeyRef, member: usize) -> Dots {
-        let pasts = self.members([member]).filter_map(|(_, past)| past.keys.get(&key));
+        let pasts = self.members([member]).filter_map(|(_, past)| past.key(key));
         pasts.fold(Dots::default(), |all, past| all.joined(&past.copies))
     }
 }
@@ -226,13 +226,9 @@ fn is_denied_by_migration<'a>(
     right: &Right,
 ) -> bool {
     let mut migrated = Migrated::default();
-    for past in members.filter_map(|(_, past)| past.keys.get(&key)) {
+    for past in members.filter_map(|(_, past)| past.key(key)) {
         // A copy writes an entry without dots for every right. That is no grant if the HSM had the right anyway.
-        if past
-            .rights
-            .get(right)
-            .is_some_and(|dots| !dots.is_empty() || past.migrated.holds(right) != Some(true))
-        {
+        if past.dots(right).is_some_and(|dots| !dots.is_empty() || past.migrated.holds(right) != Some(true)) {
             return false;
         }
         migrated.join(&past.migrated);
@@ -241,15 +237,25 @@ fn is_denied_by_migration<'a>(
 }
 
 impl Past {
+    fn key(&self, key: KeyRef) -> Option<&KeyPast> {
+        self.keys.get(&key).map(AsRef::as_ref)
+    }
+
     /// Returns the dots of one right. The deletion of a user withdraws her shares even of keys that this HSM lacks.
     fn withdrawals(&self, key: KeyRef, right: &Right) -> Dots {
-        let in_record = self.keys.get(&key).and_then(|past| past.rights.get(right));
+        let in_record = self.keys.get(&key).and_then(|past| past.dots(right));
         let of_user = || Some(&self.users.get(&Account::new(UserType::Cu, right.user()?))?.ended_shares);
-        in_record.or_else(of_user).cloned().unwrap_or_default()
+        in_record.or_else(|| of_user().cloned()).unwrap_or_default()
     }
 }
 
 impl KeyPast {
+    /// Returns the withdrawals of a right, or `None` if it was neither granted nor withdrawn since release 2.0.0.
+    fn dots(&self, right: &Right) -> Option<Dots> {
+        let is_plain_grant = || self.migrated.is_empty() && self.held.contains(right);
+        self.rights.get(right).cloned().or_else(|| is_plain_grant().then(Dots::default))
+    }
+
     /// Returns whether `other` shows the same key, except that it lacks these rights.
     fn is_same_but(&self, other: &Self, lacking: &[HeldRight]) -> bool {
         let is_lacking = |right: &&Right| lacking.iter().any(|(lacking, _)| lacking == *right);

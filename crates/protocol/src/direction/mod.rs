@@ -98,7 +98,14 @@ impl Planned {
 
 impl Evidence {
     /// Adds a reply of the HSM `number`, which is a member of `cluster`.
-    pub fn add(&mut self, number: usize, cluster: usize, past: Past) {
+    pub fn add(&mut self, number: usize, cluster: usize, mut past: Past) {
+        // Most HSMs remember the same of a key, and thousands of keys may differ. So equal pasts are kept only once.
+        for (key, of_key) in &mut past.keys {
+            let mut known = self.0.values().filter_map(|witness| witness.past.keys.get(key));
+            if let Some(equal) = known.find(|known| *known == of_key) {
+                of_key.clone_from(equal);
+            }
+        }
         let known = &mut self.0.entry(number).or_insert(Witness { cluster, past: Past::default() }).past;
         known.users.extend(past.users);
         known.keys.extend(past.keys);

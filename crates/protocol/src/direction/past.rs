@@ -1,6 +1,7 @@
 //! The request for what an HSM remembers of the past of users and keys.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -31,7 +32,7 @@ pub const MAX_RECALLED: usize = 1024;
 #[expect(missing_docs, reason = "the types say it")]
 pub struct Past {
     pub users: BTreeMap<Account, UserPast>,
-    pub keys: BTreeMap<KeyRef, KeyPast>,
+    pub keys: BTreeMap<KeyRef, Arc<KeyPast>>,
     /// The requested keys for which the reply had no room.
     pub remaining: Vec<KeyRef>,
     /// Whether the HSM needs approvals for user management.
@@ -75,7 +76,8 @@ pub struct KeyPast {
     pub copies: Dots,
     /// The rights that the key has, sorted. They include the shares of users whom the HSM lacks.
     pub held: Vec<Right>,
-    /// The withdrawals of each right that was granted or withdrawn since release 2.0.0.
+    /// The withdrawals of each right that was granted or withdrawn since release 2.0.0. To save memory, a right that
+    /// was never withdrawn has no entry unless the key is `migrated`, because `held` then shows the grant.
     pub rights: BTreeMap<Right, Dots>,
     /// What is known of the other rights.
     pub migrated: Migrated,
