@@ -184,10 +184,14 @@ fn a_directive_at_a_prompt_does_not_delete_the_old_key_with_a_new_keys_shown_han
     let deletion = "aws-cloudhsm>loginHSM CO admin password1\naws-cloudhsm>createUser CU zed password1\n\
         #! server all lacks key 6\nDo you want to continue(y/n)?y";
 
-    let ended = check(&cluster, &(fenced(&generation) + &fenced(deletion)), "--update --accept-failures");
+    // If the page shows a handle that no line names, the update goes on up to the deletion.
+    for (shown, reason) in [("6", "the new key's handle is not 6"), ("99", "lacks key 6: not run, because")] {
+        let page = fenced(&generation.replace("Handle: 6", &format!("Handle: {shown}"))) + &fenced(deletion);
+        let ended = check(&cluster, &page, "--update --accept-failures");
 
-    assert_has(&ended.with_code(1).stderr, "lacks key 6: not run, because");
-    assert!(has_key(&cluster));
+        assert_has(&ended.with_code(1).stderr, reason);
+        assert!(has_key(&cluster));
+    }
 }
 
 #[test]
