@@ -46,12 +46,19 @@ fn a_test_cluster_runs_the_session_without_a_warning() {
 }
 
 #[test]
-fn the_search_reads_on_in_a_file_but_not_in_standard_input() {
+fn the_search_reads_on_in_standard_input_only_if_another_source_follows() {
     let cluster = Cluster::running(1);
     let script = format!("quit\n{}{SECOND_SESSION}", "# A long comment.\n".repeat(2000));
     assert!(play(&cluster, &script, "cloudhsm_mgmt_util cluster -f script").stderr.contains(WARNING));
 
-    for options in ["", "-f -", "-f /dev/stdin", "-f - -c listUsers"] {
+    // If a later source may delete, it depends on the lines below `quit`.
+    assert!(
+        play(&cluster, &script, "cloudhsm_mgmt_util cluster -f - -c listUsers < script")
+            .stderr
+            .contains(WARNING)
+    );
+
+    for options in ["", "-f -", "-f /dev/stdin"] {
         let readers = format!("{{ cloudhsm_mgmt_util cluster {options} > /dev/null; cat; }}");
         for line in [format!("{readers} < script"), format!("cat script | {readers}")] {
             assert!(play(&cluster, &script, &line).stdout.ends_with(SECOND_SESSION), "{line}");

@@ -8,7 +8,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{Process, cli, console, kmu, run, utf8};
+use testutils::process::{Process, cli, console, hsmd, kmu, run, utf8};
 
 use crate::daemon::metrics::{get, with_metrics};
 
@@ -220,6 +220,8 @@ fn with_keys() -> (Cluster, Process) {
 /// Runs each row in a session of its own, and compares what it sends beyond a session that only logs in.
 fn check(tool: Tool, (login, of_login): (&str, &str), table: &[Row]) {
     let (cluster, _daemon) = with_keys();
+    // Unless an HSM counts requests for a fault, `cloudhsm-cli` leaves out a `ListMembers` whenever it is quick enough.
+    run(&mut hsmd(&["fault", utf8(&cluster.path("")), "server 1 dies after 100000"]), "").with_code(0);
     let baseline = sent_by(&cluster, tool, login);
     let mut rows = vec![(login, of_login, baseline.clone())];
     for (command, expected) in table {
