@@ -178,8 +178,8 @@ pub fn request<T: DeserializeOwned>(
     })
 }
 
-/// Works like [`request`], for a response that is a long string of bytes. Those are read straight into a buffer of their size, whereas a
-/// growing buffer and the decoded copy would together take three times as much memory.
+/// Works like [`request`], for a response that is a long string of bytes. The bytes are read straight into a buffer of
+/// their size. A growing buffer and its decoded copy would together take three times as much memory.
 pub(super) fn request_bytes(
     directory: &Path,
     request: &impl Serialize,
