@@ -4,6 +4,7 @@
 //! application's password, or accept that of a deleted user.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
 use std::path::Path;
 
 use files::config::Config;
@@ -50,9 +51,16 @@ struct Missed<'a> {
 pub(super) fn probe(members: &[ListedMember]) -> Vec<Probe> {
     in_parallel(members, |member| {
         let ailment = ailment(&member.directory);
-        let is_usable = ailment.is_none() && member.settings.is_ok();
-        let users_hash = || request(&member.directory, &ControlRequest::UsersHash).ok().flatten();
-        Probe { ailment, users_hash: if is_usable { users_hash() } else { None } }
+        if ailment.is_some() || member.settings.is_err() {
+            return Probe { ailment, users_hash: None };
+        }
+        match request(&member.directory, &ControlRequest::UsersHash) {
+            // A daemon of release 2.0.0 calls itself healthy, but does not know this request, and refuses our clients.
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                Probe { ailment: Some(Ailment::OtherRelease), users_hash: None }
+            }
+            response => Probe { ailment: None, users_hash: response.ok().flatten() },
+        }
     })
 }
 
@@ -98,8 +106,8 @@ pub(super) fn compare(cluster: &Path, members: &[ListedMember], probes: &[Probe]
     drift
 }
 
-/// Returns what each member has missed, and the users in whom members differ in an unknown direction. `compared` has the
-/// position in the cluster of each member of `users`.
+/// Returns what each member has missed, and the users in whom members differ in an unknown direction. `compared` has
+/// the position in the cluster of each member of `users`.
 fn differences<'u>(users: &'u UserDrift, compared: &[usize]) -> (Vec<Missed<'u>>, BTreeSet<&'u Account>) {
     // Each user is repaired from one other member, if possible from one that has missed nothing.
     let mut others = Vec::from_iter(compared.iter().copied().enumerate());

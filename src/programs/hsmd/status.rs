@@ -17,7 +17,7 @@ use super::print;
 
 pub(super) const DETAILS: &str = "\
 The exit code is 0 if all HSMs run and are healthy, and 1 if one is stopped or damaged.
-It is 3 if all run, but one does not respond or refuses changes.
+It is 3 if all run, but one does not respond, refuses changes, or is of another release.
 An HSM that has missed a change of users is named with the repair, but counts as healthy.";
 
 /// The status of one HSM, which is also its JSON object.

@@ -10,6 +10,7 @@ mod changed_files;
 pub(crate) mod clone;
 mod data_directory;
 mod deleted;
+mod earlier_daemon;
 mod everyday_tasks;
 mod log;
 mod long_lived;
