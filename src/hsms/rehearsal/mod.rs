@@ -58,7 +58,7 @@ struct Copy {
 /// An error from starting or ending a rehearsal.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RehearsalError {
-    #[error("--rehearse needs the directory of a lasting cluster, or a backup")]
+    #[error("--rehearse needs the directory of a lasting cluster, or a backup; for --dev-dir DIR, pass DIR")]
     NoCluster,
     #[error("--rehearse: {} is not in the directory of a cluster\n{ON_A_BACKUP}", .0.display())]
     NoDirectory(PathBuf),
@@ -135,8 +135,8 @@ impl Rehearsal {
         ));
         for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
             ui::report(&format!(
-                "Server {number} is stopped, so its copy starts as down; \
-                 --fault 'server {number} is back' or the directive #! server {number} is back brings it back."
+                "Server {number} is stopped, so its copy starts as down. To bring it back, begin the file with \
+                 #! server {number} is back, or, except for check, pass --fault 'server {number} is back'."
             ));
         }
         for fault in faults {

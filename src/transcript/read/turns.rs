@@ -65,11 +65,14 @@ pub(crate) fn turns(transcript: &str) -> Vec<Turn> {
 impl Section<'_> {
     /// If the lead of a script injects a fault into the HSMs, moves that directive and the lines below it into the
     /// body. The fault then comes after the tool has connected, as it does when the script is piped into the tool. A
-    /// fault above a directive that begins the session, such as `#! tool`, stays in the lead.
+    /// fault above a directive that begins the session, such as `#! tool`, stays in the lead. So does `is back` in a
+    /// rehearsal, where the tool cannot start without the copy of a stopped member.
     pub(crate) fn start_at_first_fault(&mut self) {
         let start = self.lead().iter().rposition(|line| Directive::is_session_start(line));
         let mut below = self.lead().iter().enumerate().skip(start.unwrap_or_default());
-        let first_fault = below.find(|(_, line)| matches!(Action::in_line(line), Some(Action::Fault(_))));
+        let is_fault = |line: &str| matches!(Action::in_line(line), Some(Action::Fault(_)));
+        let precedes_start = |line: &str| files::rehearsal::is_active() && Directive::may_precede_start(line);
+        let first_fault = below.find(|(_, line)| is_fault(line) && !precedes_start(line));
         if let Some((index, _)) = first_fault {
             self.lead_length = index;
         }

@@ -123,6 +123,23 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
 }
 
 #[test]
+fn a_recording_can_bring_back_the_copy_of_a_stopped_member() {
+    let mut cluster = Cluster::populated(2);
+    cluster.stop(1);
+    let line = |command: &str| {
+        format!("PW=password1 cloudhsm_mgmt_util {command} --config cluster --yes --rehearse")
+    };
+    let script = "#! server 1 is back\nloginHSM CO admin -env PW\ncreateUser CU dave -env PW\n";
+
+    feed(&cluster, &format!("{} > a.transcript", line("record")), script).with_code(0);
+
+    for _ in 0..2 {
+        let log = feed(&cluster, &line("check a.transcript"), "").with_code(0).stderr;
+        assert_eq!(changes(&log), ["create  user dave(CU)"]);
+    }
+}
+
+#[test]
 fn a_login_that_the_script_does_not_first_close_is_reported() {
     let cluster = Cluster::populated(2);
     let mut application = cluster.at_prompt();
