@@ -76,6 +76,9 @@ use protocol::Secret;
 /// The word that begins the notice of a rehearsal, and stands beside or above its prompt.
 pub(crate) const REHEARSAL: &str = "REHEARSAL";
 
+/// The sentence that begins the report of a rehearsal.
+pub(crate) const REHEARSAL_END: &str = "End of the rehearsal.";
+
 /// The input and output of a session.
 ///
 /// A `Terminal` serves a person or an expect script, and assumes the latter until it has detected a person. A

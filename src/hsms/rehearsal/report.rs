@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
+use crate::ui::REHEARSAL_END;
 use crate::ui::plural::counted;
 use crate::ui::sanitize::shown;
 use files::rehearsal::undo::Written;
@@ -72,8 +73,8 @@ impl Report {
     /// Returns the report for standard error.
     pub(crate) fn text(&self) -> String {
         let mut lines = vec![match self.changes.len() {
-            0 => "End of the rehearsal. No user and no key would change.".to_owned(),
-            count => format!("End of the rehearsal. The real run would make {}:", counted(count, "change")),
+            0 => format!("{REHEARSAL_END} No user and no key would change."),
+            count => format!("{REHEARSAL_END} The real run would make {}:", counted(count, "change")),
         }];
         let changes = Vec::from_iter(&self.changes);
         for alike in changes.chunk_by(|(one, _), (next, _)| kind(one) == kind(next)) {

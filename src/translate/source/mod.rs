@@ -15,13 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::variable::MARKS;
-use crate::runner::Action;
+use crate::runner::{Action, Directive};
 use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
 use crate::transcript::markdown::rehearsal_in_lines;
-use crate::ui::REHEARSAL;
+use crate::ui::{REHEARSAL, REHEARSAL_END};
 use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
 
@@ -252,12 +252,18 @@ impl Source {
         true
     }
 
-    /// Flags the line that starts a rehearsal, or else one that only a rehearsal prints. The translation would do for
+    /// Flags the line that starts a rehearsal, or else one that only a rehearsal has. The translation would do for
     /// real what the old tool did to a copy.
     fn flag_rehearsal(&mut self, text: &str) {
-        let notice =
-            || numbered(text).find(|(_, line)| line.trim_start().trim_prefix('[').starts_with(REHEARSAL));
-        if let Some(number) = rehearsal_in_lines(text.lines()).or_else(|| Some(notice()?.0)) {
+        let is_sign = |line: &str| {
+            let is_notice = line.trim_prefix('[').starts_with(REHEARSAL) || line.starts_with(REHEARSAL_END);
+            // A demand at a prompt is translated, but one in the comment of a page would be lost.
+            let comment = line.strip_prefix("<!--").map(|it| it.trim_suffix("-->").trim());
+            is_notice || comment.is_some_and(Directive::is_demand)
+        };
+        let sign = || numbered(text).find(|(_, line)| is_sign(line.trim()));
+        // In a page, a sentence may have the command in backticks.
+        if let Some(number) = rehearsal_in_lines(text.replace('`', " ").lines()).or_else(|| Some(sign()?.0)) {
             self.flag(number, "this was a rehearsal, but the translation would act for real");
         }
     }

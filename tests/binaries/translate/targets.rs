@@ -141,10 +141,15 @@ fn a_rehearsal_is_not_translated_into_a_real_run() {
         format!("$ hsmd exec --rehearse prod -- bash\n$ cloudhsm_mgmt_util prod\n{saved}"),
         format!("REHEARSAL on throw-away copies of 2 HSMs. The real HSMs do not change.\n{saved}"),
         format!("spawn cloudhsm_mgmt_util --rehearse\n{sent}"),
+        format!("<!-- #! options --rehearse -->\n```\n{saved}```\n"),
+        format!("Start `cloudhsm_mgmt_util prod --rehearse`, and enter:\n```\n{saved}```\n"),
     ] {
         let new = Case::new(&old).translate(&[]).with_code(4).stdout;
         assert!(new.contains("# TODO line 1: this was a rehearsal"), "{new}");
     }
+    let reported = format!("{saved}End of the rehearsal. The real run would make 1 change:\n");
+    let new = Case::new(&reported).translate(&[]).with_code(4).stdout;
+    assert!(new.contains("# TODO line 3: this was a rehearsal"), "{new}");
     Case::new(&format!("$ rsync --dry-run a b\n$ cloudhsm_mgmt_util prod\n{saved}"))
         .translate(&[])
         .with_code(0);
