@@ -7,6 +7,7 @@ use super::{Directive, Impact};
 use crate::tools::outcome::{CommandResult, ErrorKind};
 use crate::tools::{Bearing, Restriction, Restrictions, Step};
 use crate::ui::{InputStatus, Place};
+use protocol::key::KeyHandle;
 
 /// The hazards of all sessions and files of one run. All clones of this value share them.
 #[derive(Clone, Default)]
@@ -21,6 +22,8 @@ struct State {
     incidents: Vec<Incident>,
     /// The servers that have accepted the last login. The intended user is logged in there, even if the login has failed.
     logged_in_on: Vec<usize>,
+    /// The handles that the later files of the run name.
+    later_handles: Vec<KeyHandle>,
 }
 
 struct Incident {
@@ -48,6 +51,15 @@ impl Guard {
         for incident in &mut state.incidents {
             (incident.hazard, incident.line) = (Hazard::EarlierFile, None);
         }
+    }
+
+    /// Sets the handles that the files after the next one name.
+    pub(crate) fn set_later_handles(&self, handles: Vec<KeyHandle>) {
+        self.state().later_handles = handles;
+    }
+
+    pub(crate) fn is_named_by_later_file(&self, handle: KeyHandle) -> bool {
+        self.state().later_handles.contains(&handle)
     }
 
     /// Sets the `--on-error` of the command line and of the file.
@@ -217,7 +229,8 @@ impl Hazard {
             Self::LastCommand | Self::Failure | Self::EarlierFile | Self::Demand => "has failed",
             Self::Login => "has failed to log in",
             Self::Selection => "has failed to choose the servers",
-            Self::LeftOut => "was not run, or shows another key handle",
+            Self::LeftOut => "was not run",
+            Self::OtherHandle => "shows another key handle",
             Self::NewOutput | Self::Difference | Self::Regression => "differs",
             Self::Warning => "has a warning",
         }

@@ -49,8 +49,10 @@ pub(crate) enum Hazard {
     Selection,
     /// Whatever has held back deletions in an earlier file of the run.
     EarlierFile,
-    /// A line was not run, or a new key has another handle than the file shows.
+    /// A line was not run.
     LeftOut,
+    /// A new key has another handle than the file shows.
+    OtherHandle,
     /// A command has printed something where the file has no output.
     NewOutput,
     /// A command has printed something else than the file has.
@@ -93,8 +95,8 @@ impl Policy {
 /// Decides what happens to a step below a hazard.
 pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
     use Hazard::{
-        Demand, Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, Regression,
-        Selection, Warning,
+        Demand, Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, OtherHandle,
+        Regression, Selection, Warning,
     };
 
     // A file can state that it expects failures. That says nothing about its own mistakes, or other files.
@@ -104,13 +106,13 @@ pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
         (Demand, _, Step::Change | Step::Delete) => Decision::Refuse,
         _ if !policy.is_protective() => Decision::Run,
         (Warning, ..) => Decision::Stop,
-        (LeftOut | NewOutput | Difference | Regression, Some(CheckMode::Check), _)
+        (LeftOut | OtherHandle | NewOutput | Difference | Regression, Some(CheckMode::Check), _)
         | (Regression, Some(CheckMode::Update), _)
             if heeds_failures =>
         {
             Decision::Stop
         }
-        (EarlierFile | LeftOut, _, Step::Delete) => Decision::Refuse,
+        (EarlierFile | LeftOut | OtherHandle, _, Step::Delete) => Decision::Refuse,
         (Failure | Difference, _, Step::Delete) | (Login | Selection, _, Step::Change | Step::Delete)
             if heeds_failures =>
         {
@@ -174,6 +176,7 @@ mod tests {
                 String::from_iter([Step::Read, Step::Change, Step::Delete].map(|it| letter(hazard, it)))
             };
             assert_eq!(HAZARDS.map(word).join(" "), expected, "{policy:?}");
+            assert_eq!(word(Hazard::OtherHandle), word(Hazard::LeftOut), "{policy:?}");
         }
     }
 }

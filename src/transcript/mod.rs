@@ -101,6 +101,7 @@ pub use compare::whole::with_wildcards;
 pub(crate) use failure::FailureKind;
 pub use failure::UnplayedReason;
 pub(crate) use finding::{Finding, FindingKind};
+pub(crate) use named_handles::NamedHandles;
 pub(crate) use password::{has_secrets, with_masked_comments};
 pub use password::{masked_passwords, typed_passwords};
 pub use play::library::replay_staged;

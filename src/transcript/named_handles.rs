@@ -1,15 +1,19 @@
-//! Finds the key handles that a file's own lines name by number, as `deleteKey -k 7` does.
+//! Finds the key handles that the lines of a file, or the files of a run, name by number, as `deleteKey -k 7` does.
 
 use std::collections::HashMap;
+use std::path::Path;
 
+use crate::hsms::ClusterKind;
 use crate::runner::Action;
 use crate::tools::Tool;
 use crate::transcript::line::{LineKind, command, tool_of};
+use crate::transcript::text_file::TextFile;
 use crate::ui::hex::parse_number;
 use protocol::key::KeyHandle;
 
 /// Each handle that a line names, with the position of the last such line.
-pub(super) struct NamedHandles(HashMap<u32, usize>);
+#[derive(Default)]
+pub(crate) struct NamedHandles(HashMap<u32, usize>);
 
 impl NamedHandles {
     /// Reads the lines that are not output, in order. Each comes with its position.
@@ -20,6 +24,25 @@ impl NamedHandles {
             named.extend(numbers.filter_map(parse_number::<u32>).map(|handle| (handle, position)));
         }
         Self(named)
+    }
+
+    /// Reads the files of a run. The position of a line is the index of its file. `given` has the arguments of `--var`.
+    pub(crate) fn of_files<'p>(
+        paths: impl Iterator<Item = (usize, &'p Path)>,
+        given: &[String],
+        cluster: ClusterKind,
+    ) -> Self {
+        let mut named = HashMap::new();
+        for (index, file) in paths.filter_map(|(index, path)| Some((index, TextFile::peek(path)?))) {
+            let text = file.runbook.map_or(file.saved.text, |runbook| runbook.input(given, cluster));
+            named.extend(Self::of(text.lines().map(|line| (index, line))).0);
+        }
+        Self(named)
+    }
+
+    /// Returns the handles that the lines below this position name.
+    pub(crate) fn below(&self, position: usize) -> Vec<KeyHandle> {
+        self.0.iter().filter(|(_, last)| **last > position).map(|(handle, _)| KeyHandle(*handle)).collect()
     }
 
     /// Returns whether a line below this position names the handle.
@@ -38,7 +61,7 @@ fn key_words(line: &str) -> Vec<&str> {
             Vec::from_iter(line.rsplit(' ').next())
         }
         _ if LineKind::of(line).is_comment_or_directive() => Vec::new(),
-        // The line may continue a command of `cloudhsm-cli`.
-        _ => Tool::Cli.key_words(line),
+        // A line without a prompt is a script's command, or continues a command of `cloudhsm-cli`.
+        _ => Tool::intended(line).unwrap_or(Tool::Cli).key_words(line),
     }
 }

@@ -7,7 +7,7 @@ use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
-use super::line::is_command_input;
+use super::line::{LineKind, is_command_input};
 use super::markdown::{self, Page, Values};
 use super::parsed::{ParsedLine, Source, Turn};
 use super::password::{has_stars, masked_passwords};
@@ -158,6 +158,13 @@ impl Runbook {
             Some(path.to_owned())
         };
         self.filled(given, ClusterKind::THROW_AWAY).parsed_lines().filter_map(path_in).collect()
+    }
+
+    /// Returns the lines that are not output, with their placeholders filled in. `given` has the arguments of `--var`.
+    pub(super) fn input(&self, given: &[String], cluster: ClusterKind) -> String {
+        let filled = self.filled(given, cluster);
+        let input = filled.parsed_lines().filter(|parsed| parsed.kind != LineKind::Output);
+        input.flat_map(|parsed| [&parsed.text, "\n"]).collect()
     }
 
     /// Returns the file's lines, with a value in place of each placeholder that has one.

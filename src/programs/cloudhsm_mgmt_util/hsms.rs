@@ -58,7 +58,7 @@ pub(super) struct Hsms {
     /// What the run does with output that differs.
     mode: CheckMode,
     /// What has gone wrong in all files so far, if they share their HSMs.
-    guard: Guard,
+    pub(super) guard: Guard,
     /// What all files so far have left in effect on a lasting cluster.
     standing_faults: Mutex<StandingFaults>,
 }

@@ -11,7 +11,7 @@ use protocol::key::KeyHandle;
 use super::pattern::{Bindings, names};
 use super::repair_advice;
 use super::whole::{Change, removed_lines};
-use crate::runner::is_encoded;
+use crate::runner::{Hazard, is_encoded};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::form::Guess;
 use crate::transcript::journal::{Command, Output};
@@ -22,18 +22,21 @@ use crate::ui::hex;
 /// How many added lines [`changed_name`] searches for the new form of a removed line.
 const MAX_CANDIDATES: usize = 50;
 
-/// Returns the number of the first expected line that was not printed, and that leaves a doubt: it is a command without
-/// its prompt, or shows another handle than a new key has.
-pub(super) fn first_doubt(command: Option<&Command>, output: &Output, changes: &[Change]) -> Option<usize> {
-    // The broad guess applies even to a transcript, because somebody may have added a command to it by hand.
-    let leaves_doubt = |line: &str| {
-        is_promptless(line, output, Guess::Broad)
-            || command.is_some_and(|it| !other_handles(line, it).is_empty())
-    };
-    removed_lines(output.number, changes)
-        .into_iter()
-        .find(|(_, line)| leaves_doubt(line))
-        .map(|(number, _)| number)
+/// Finds the first expected line that was not printed, and that leaves a doubt: it is a command without its prompt, or
+/// shows another handle than a new key has. Returns the kind of the doubt, and the line's number.
+pub(super) fn first_doubt(
+    command: Option<&Command>,
+    output: &Output,
+    changes: &[Change],
+) -> Option<(Hazard, usize)> {
+    removed_lines(output.number, changes).into_iter().find_map(|(number, line)| {
+        // The broad guess applies even to a transcript, because somebody may have added a command to it by hand.
+        if is_promptless(line, output, Guess::Broad) {
+            return Some((Hazard::LeftOut, number));
+        }
+        let shows_other_handle = command.is_some_and(|it| !other_handles(line, it).is_empty());
+        shows_other_handle.then_some((Hazard::OtherHandle, number))
+    })
 }
 
 /// Returns whether an expected line that was not printed is a command. Accepts `deleteUser CU bob`; rejects

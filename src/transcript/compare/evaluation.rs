@@ -152,8 +152,8 @@ impl Evaluation {
 
     /// Records that a piece of output differs, with the warnings and explanations that the difference calls for.
     fn note_difference(&mut self, log: &Log, command: Option<&Command>, output: &Output, changes: &[Change]) {
-        if let Some(line) = first_doubt(command, output, changes) {
-            log.guard.note_line(Hazard::LeftOut, line);
+        if let Some((hazard, line)) = first_doubt(command, output, changes) {
+            log.guard.note_line(hazard, line);
         }
         let hazard = if shows_nothing(&output.expected) { Hazard::NewOutput } else { Hazard::Difference };
         log.guard.note_line(hazard, command.map_or(output.number.max(1), |it| it.number));
@@ -168,9 +168,12 @@ impl Evaluation {
         let mut handles = outdated.iter().filter_map(|number| u32::try_from(*number).ok().map(KeyHandle));
         // A lasting cluster counts as a test cluster if `CLOUDHSM_CLUSTER_DIR` names it, but still has its older keys.
         if !self.is_on_test_cluster || log.guard.policy().is_protective() {
-            // An older key may have the handle that the file shows. An update must neither act on that key, nor hide the
-            // difference from later runs, and a warning prevents both.
-            let named = handles.find(|handle| self.named_handles.is_below(command.number, *handle));
+            // An older key may have the handle that the file shows. An update must neither act on that key, nor hide
+            // the difference from later runs. A warning stops the update here, and leaves the file unchanged.
+            let named = handles.find(|handle| {
+                self.named_handles.is_below(command.number, *handle)
+                    || log.guard.is_named_by_later_file(*handle)
+            });
             self.findings.extend(named.map(|handle| FindingKind::NamedHandle(handle.0).at(command.number)));
         }
         if self.form.hides_directives() && self.is_on_test_cluster && !outdated.is_empty() {

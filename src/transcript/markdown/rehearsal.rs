@@ -1,7 +1,7 @@
 //! Finds the shell command by which a file starts a rehearsal, such as `cloudhsm_mgmt_util prod --rehearse`.
 //!
-//! `check` runs no shell command, and sends every session to the cluster of `--config`. The session below such a command
-//! would therefore run for real.
+//! `check` runs no shell command, and sends every session to the cluster of `--config`. The session below such a
+//! command would therefore run for real.
 //!
 //! A page may rehearse a change in skipped blocks, and then make it. A wrong guess at the end of the rehearsal would
 //! run a rehearsed step. So only `#! real` ends a rehearsal, unless the page shows the end of a tool's own session.
@@ -21,8 +21,8 @@ const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
 /// The characters that separate a shell's commands.
 const COMMAND_ENDS: [char; 5] = [';', '|', '&', '(', ')'];
 
-/// The characters besides whitespace that end a shell's word, or only quote it.
-const WORD_ENDS: [char; 4] = ['<', '>', '"', '\''];
+/// The characters besides whitespace that end a word of a command, or only quote it. In a sentence, a comma may follow.
+const WORD_ENDS: [char; 5] = ['<', '>', '"', '\'', ','];
 
 /// What a command runs in a rehearsal.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -54,8 +54,12 @@ pub(in crate::transcript) fn rehearsal_in_page(layout: &Layout, page: &Page) -> 
         if !page.code_lines.contains(&index) {
             // Inline code may be wrapped.
             let next = saved.get(indices.end).filter(|_| !page.code_lines.contains(&indices.end));
-            let text = format!("{text} {}", next.map_or("", |line| line.trim_start_matches(['>', ' '])));
-            open.0.extend(rehearsed_in_prose(&text).map(|started| (index + 1, started)));
+            let next = next.map_or("", |line| line.trim_start_matches(['>', ' ']));
+            let started = rehearsed_in_prose(&format!("{text} {next}"));
+            // What the next line starts by itself is reported with the number of that line.
+            if started != rehearsed_in_prose(next) {
+                open.0.extend(started.into_iter().map(|it| (index + 1, it)));
+            }
         } else if let Some(started) = rehearsed(&text, may_be_for_shell) {
             if !is_skipped {
                 return Some(index + 1);
@@ -93,7 +97,8 @@ impl Open {
         let Some(tool) = quitting.map(|(tool, _)| tool).or(started) else { return };
 
         if started.is_some() && is_skipped {
-            // This may be a session in another terminal, whose `quit` would seem to end the rehearsal.
+            // This may be a session in another terminal, whose `quit` would seem to end the rehearsal. So from
+            // here on, only `#! real` ends it.
             for (_, rehearsed) in self.0.iter_mut().filter(|(_, it)| *it == Rehearsed::Tool(tool)) {
                 *rehearsed = Rehearsed::Other;
             }
@@ -113,34 +118,40 @@ fn joined(lines: &[&str], marks: &[char]) -> impl Iterator<Item = (Range<usize>,
     })
 }
 
-/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:". A command without a
-/// cluster is only mentioned, and a tool that reads a file with `-f` has no session that the page could show.
-fn rehearsed_in_prose(text: &str) -> impl Iterator<Item = Rehearsed> {
-    text.split('`').filter_map(|part| {
-        let started = rehearsed(part, false)?;
-        let mut arguments = part.split_whitespace().skip(1);
-        let has_cluster = arguments.any(|word| word != "exec" && !word.starts_with('-'));
-        (has_cluster && (has_exec(&words(part)) || started_tool(part).is_some())).then_some(started)
-    })
+/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:".
+fn rehearsed_in_prose(text: &str) -> Vec<Rehearsed> {
+    text.split('`').filter_map(|part| rehearsed(part, false).filter(|_| leaves_prompt(part))).collect()
 }
 
-/// Returns what a line runs in a rehearsal, if anything. A command in backticks does not count, because they keep its
-/// first and last word from matching.
+/// Returns whether a rehearsed command leaves the reader at a prompt. A tool that reads a file with `-f` or `<` does
+/// not, and neither does the mere mention of `hsmd exec --rehearse`.
+fn leaves_prompt(command: &str) -> bool {
+    let starts_tool = |call: &str| {
+        // Other programs may stand before the tool, as in `ssh -t host cloudhsm_mgmt_util`.
+        let from_tool = words(call).into_iter().skip_while(|word| tool_of_program(word).is_none());
+        started_tool(&Vec::from_iter(from_tool).join(" ")).is_some() && !call.contains("< ")
+    };
+    match words(command).as_slice() {
+        [_, "exec", _] => false,
+        words => has_exec(words) || calls(command).filter(|call| has_option(call)).any(starts_tool),
+    }
+}
+
+/// Returns what a line runs in a rehearsal, if anything. A command in backticks does not count, because a backtick
+/// sticks to the tool's name and to the option.
 ///
 /// In a line for a shell, any program may be an alias or a wrapper of a tool. That does not hold for `--dry-run`, which
 /// many other programs have.
 fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
-    let [unmistakable, _] = REHEARSE;
-    if !REHEARSE.iter().any(|option| line.contains(option)) {
+    let [rehearse_option, _] = REHEARSE;
+    if !has_option(line) {
         return None;
     }
     let is_for_shell =
         may_be_for_shell || shell_command(line.trim_start()).is_some() || line.starts_with('$');
     let has_subcommand = |words: &[&str]| words.iter().any(|word| WITHOUT_SESSION.contains(word));
 
-    // A command substitution, as in `cloudhsm_mgmt_util $(cat name) --rehearse`, has a command's end inside the call. So
-    // the whole line is tried, too.
-    line.split(COMMAND_ENDS).chain([line]).find_map(|call| {
+    calls(line).find_map(|call| {
         let words = words(call);
         let (before, rest) = words.split_at(words.iter().position(|word| REHEARSE.contains(word))?);
         if has_exec(before) {
@@ -156,9 +167,19 @@ fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
         }
         // A line of a program's help begins with an option.
         let has_program = before.first().is_some_and(|word| !word.starts_with('-'));
-        (is_for_shell && has_program && rest.contains(&unmistakable) && !has_subcommand(before))
+        (is_for_shell && has_program && rest.contains(&rehearse_option) && !has_subcommand(before))
             .then_some(Rehearsed::Other)
     })
+}
+
+fn has_option(text: &str) -> bool {
+    REHEARSE.iter().any(|option| text.contains(option))
+}
+
+/// Returns each command of a line, and then the whole line. That is for a command substitution, as in
+/// `cloudhsm_mgmt_util $(cat name) --rehearse`, which has a command's end inside the call.
+fn calls(line: &str) -> impl Iterator<Item = &str> {
+    line.split(COMMAND_ENDS).chain([line])
 }
 
 fn words(call: &str) -> Vec<&str> {

@@ -249,9 +249,11 @@ fn changes_with_wildcards(
         {
             // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles. But
             // if a later line names such a handle, the replay must notice the difference before that line runs.
-            let hides_handles = named
-                .as_ref()
-                .is_some_and(|named| !command.result.new_keys().any(|handle| named.is_below(index, handle)));
+            let hides_handles = named.as_ref().is_some_and(|named| {
+                let is_named =
+                    |handle| named.is_below(index, handle) || log.guard.is_named_by_later_file(handle);
+                !command.result.new_keys().any(is_named)
+            });
             wildcards.begin(&unstable(&command.result, hides_handles));
         }
         all_changes.extend(stabilized(changes, wildcards));

@@ -59,12 +59,12 @@ fn no_deletion_runs_below_a_step_that_has_not() {
         (&[&invalid, ""], &["--update", "--accept-failures"], "1.md: not run, because 0.md"),
         (&[&lost], &[], "0.md:1: nothing was run"),
         (&[&stated(&lost)], &[], "nothing was run"),
-        (&[&promptless], &["--update"], "0.md:10: deleteUser failed: not run, because 0.md:5"),
+        (&[&promptless], &["--update"], "0.md:10: deleteUser failed: not run, because 0.md:5 was not"),
         (&[&stated(&promptless)], &["--update", "--accept-failures"], "not played"),
         (&[&fenced("aws-cloudhsm>help\nexSymKey -k 6 -w 7 -out backup.key")], &[], "not played"),
         (&["Command: exSymKey -k 6 -w 7 -out backup.key\n\n"], &[], "0.md:1: nothing was run"),
         (&["<!-- #! skip -->\n## Export\n\n```\nls\n```\n\n"], &[], "0.md:1: nothing was run"),
-        (&[&other_handle], &["--update"], "not run, because 0.md:5 was not run, or shows another key handle"),
+        (&[&other_handle], &["--update"], "not run, because 0.md:5 shows another key handle"),
     ] {
         let (has_run, report) = cluster.deletes(files, &deletion(), options);
         assert!(!has_run && report.contains(message), "{files:?}\n{report}");

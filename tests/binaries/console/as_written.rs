@@ -242,6 +242,12 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
         skipped(start) + &skipped("$ cloudhsm_mgmt_util cluster\naws-cloudhsm>quit"),
         "Start ``cloudhsm_mgmt_util cluster\n--rehearse``, and enter:\n\n".to_owned(),
         "Start `cloudhsm_mgmt_util cluster --rehearse`, and enter:\n\n".to_owned(),
+        "Start `cloudhsm_mgmt_util --rehearse`, and enter:\n\n".to_owned(),
+        "Start `cloudhsm_mgmt_util cluster --rehearse 2>&1 | tee log`, and enter:\n\n".to_owned(),
+        "Start `cd /srv && cloudhsm_mgmt_util cluster --rehearse`, and enter:\n\n".to_owned(),
+        "Start `ssh -t host 'cloudhsm_mgmt_util cluster --rehearse'`, and enter:\n\n".to_owned(),
+        "Start <code>cloudhsm_mgmt_util cluster --rehearse</code>, and enter:\n\n".to_owned(),
+        "Start cloudhsm_mgmt_util cluster --rehearse, and enter:\n\n".to_owned(),
         skipped("$ cloudhsm_mgmt_util $(cat name) --rehearse"),
         skipped("$ cloudhsm_mgmt_util check a.md && cloudhsm_mgmt_util cluster --rehearse"),
     ];
@@ -263,12 +269,16 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
         skipped("$ hsmd exec --rehearse cluster -- cloudhsm-cli interactive\naws-cloudhsm > quit"),
         skipped("      --rehearse   Run on throw-away copies"),
         "First try `cloudhsm_mgmt_util cluster --rehearse -f leaver.txt`.\n\n".to_owned(),
-        "`cloudhsm_mgmt_util --rehearse` and `hsmd exec --rehearse` only show the changes.\n\n".to_owned(),
+        "First try `ssh host cloudhsm_mgmt_util cluster --rehearse < leaver.txt`.\n\n".to_owned(),
+        "The option `--rehearse` and `hsmd exec --rehearse` only show the changes.\n\n".to_owned(),
     ] {
         lasting.write("a.md", &(without_session + &block(SESSION)));
         lasting.run(&format!("{CHECK} a.md")).with_code(0);
         assert!(lasting.has_deleted_bob());
     }
+
+    lasting.write("a.md", &format!("# Title\n\nStart `{}`:\n\n{}", &start[2..], block(SESSION)));
+    assert_logged(&lasting.run(&format!("{CHECK} a.md")).with_code(2), "a.md:3: this is a rehearsal");
 }
 
 #[test]
@@ -289,6 +299,22 @@ fn an_update_does_not_change_the_older_key_that_has_the_recorded_handle() {
         assert_logged(&refused, "the new key's handle is not 7");
         assert!(!lasting.play(FILE, &format!("{ALICE}listKeys\n")).stdout.contains("bob"));
         assert_eq!(lasting.run("cat a.transcript").stdout, recorded);
+    }
+
+    let (creation, share) = recorded.split_at(recorded.find("#! tool cloudhsm_mgmt_util").unwrap());
+    lasting.write("1.transcript", creation);
+    lasting.write("2.transcript", share);
+    lasting.write("2.txt", &format!("{ALICE}shareKey 7 bob 1\n"));
+    for later in ["2.transcript", "2.txt"] {
+        let refused = lasting.run(&format!("{CHECK} --update 1.transcript {later}")).with_code(1);
+        assert_logged(&refused, "the new key's handle is not 7");
+        assert!(!lasting.play(FILE, &format!("{ALICE}listKeys\n")).stdout.contains("bob"));
+        assert_eq!(lasting.run("cat 1.transcript").stdout, creation);
+    }
+    // If no later file names the handle, it may differ.
+    lasting.write("2.transcript", LISTING);
+    for _ in 0..2 {
+        lasting.run(&format!("{CHECK} --update 1.transcript 2.transcript")).with_code(0);
     }
 }
 

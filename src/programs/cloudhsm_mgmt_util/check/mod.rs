@@ -29,7 +29,7 @@ use crate::transcript::check::search::Found;
 use crate::transcript::check::verdict::Verdict;
 use crate::transcript::check::{case, junit, left_out, search, setups, verdict};
 use crate::transcript::text_file::TextFile;
-use crate::transcript::{Finding, FindingKind, Playback};
+use crate::transcript::{Finding, FindingKind, NamedHandles, Playback};
 use crate::ui;
 use crate::ui::sanitize::{printed, shown_path};
 use prompt::PromptRequest;
@@ -223,7 +223,9 @@ impl CheckArguments {
         // A file can still fail when its update is written, and the next file must not have started by then.
         let pace = if fail_fast && self.update { Pace::AfterReport } else { Pace::AtOnce };
         let workers_stop = Arc::clone(&stop);
+        let named_handles = self.named_handles(&hsms, &found);
         let work = move |index, worker: &Worker| {
+            hsms.guard.set_later_handles(named_handles.below(index));
             let is_last = index + 1 == count;
             Some(self.check_file(&hsms, found.get(index)?, is_last, tests, worker, &workers_stop))
         };
@@ -238,6 +240,20 @@ impl CheckArguments {
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         })
+    }
+
+    /// Returns the handles that the files name, if an update is to run them on HSMs that keep their keys. A later file
+    /// may then name a key that an earlier one creates.
+    fn named_handles(&self, hsms: &Hsms, found: &[Found]) -> NamedHandles {
+        if !self.update || !hsms.has_safety_stops() {
+            return NamedHandles::default();
+        }
+        let later = found.iter().enumerate().skip(1).filter(|(_, file)| file.verdict.is_none());
+        NamedHandles::of_files(
+            later.map(|(index, file)| (index, file.path.as_path())),
+            &self.values,
+            hsms.kind(),
+        )
     }
 
     /// Returns the files to check or to skip, and the paths of the setup files.
