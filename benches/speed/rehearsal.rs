@@ -1,5 +1,5 @@
-//! Times a rehearsal from start to exit, including its report, and the lookup of a label on full HSMs. Also measures the
-//! memory of a backup.
+//! Times a rehearsal from start to exit, including its report, and the lookup of a label on full HSMs. Also measures
+//! the memory of a backup.
 
 use std::fs;
 

@@ -53,8 +53,8 @@ impl<R: Read, W: Write> Script<R, W> {
         !line.trim().is_empty() && !is_command
     }
 
-    /// Returns whether leaving out a line below `quit` may lose something. That is not so for a comment or a directive, a
-    /// stray answer such as `y`, or another `quit` or `exit`.
+    /// Returns whether leaving out a line below `quit` may lose something. That is not so for a comment or a directive,
+    /// a stray answer such as `y`, or another `quit` or `exit`.
     pub(crate) fn may_be_step(&self, line: &str) -> bool {
         let is_ending = self.is_quit(line) || ["exit", "quit"].contains(&line.trim());
         !(line.trim().is_empty() || starts_with_hash(line) || (self.is_answer)(line) || is_ending)

@@ -76,8 +76,8 @@ pub struct KeyPast {
     pub copies: Dots,
     /// The rights that the key has, sorted. They include the shares of users whom the HSM lacks.
     pub held: Vec<Right>,
-    /// The withdrawals of each right that was granted or withdrawn since release 2.0.0. To save memory, a right that
-    /// was never withdrawn has no entry unless the key is `migrated`, because `held` then shows the grant.
+    /// The withdrawals of each right since release 2.0.0. A right that was granted and never withdrawn has an empty
+    /// entry only if the key is `migrated`. For other keys, `held` shows the grant, which saves memory.
     pub rights: BTreeMap<Right, Dots>,
     /// What is known of the other rights.
     pub migrated: Migrated,
