@@ -53,7 +53,7 @@ impl Guard {
         }
     }
 
-    /// Sets the handles that the files after the next one name.
+    /// Call this before a file runs, with the handles that the files after it name.
     pub(crate) fn set_later_handles(&self, handles: Vec<KeyHandle>) {
         self.state().later_handles = handles;
     }

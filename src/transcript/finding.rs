@@ -295,8 +295,8 @@ pub(crate) enum FindingKind {
     #[error("warning: no placeholder is named {0}; correct the name, or remove this directive")]
     UnusedVariable(String),
     #[error(
-        "warning: the new key's handle is not {0}, which a later line names and an older key may have; name the key \
-         there by a label that no other key has"
+        "warning: the new key's handle is not {0}, which a later line or file names and an older key may have; name \
+         the key there by a label that no other key has"
     )]
     NamedHandle(u32),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]

@@ -136,7 +136,7 @@ impl Rehearsal {
         for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
             ui::report(&format!(
                 "Server {number} is stopped, so its copy starts as down. To bring it back, begin the file with \
-                 #! server {number} is back, or, except for check, pass --fault 'server {number} is back'."
+                 #! server {number} is back. The tools and hsmd exec also take --fault 'server {number} is back'."
             ));
         }
         for fault in faults {

@@ -63,8 +63,8 @@ pub(super) use directive::PageDirective;
 pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
-pub(crate) use rehearsal::rehearsal_in_lines;
 pub(super) use rehearsal::rehearsal_in_page;
+pub(crate) use rehearsal::{is_rehearsal_in_prose, rehearsal_in_lines};
 
 /// What reading a page has found out, besides its lines and turns. A line's *number* counts from 1, and its *index*
 /// from 0.

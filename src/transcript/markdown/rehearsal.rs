@@ -21,8 +21,11 @@ const WITHOUT_SESSION: [&str; 2] = ["check", "record"];
 /// The characters that separate a shell's commands.
 const COMMAND_ENDS: [char; 5] = [';', '|', '&', '(', ')'];
 
-/// The characters besides whitespace that end a word of a command, or only quote it. In a sentence, a comma may follow.
-const WORD_ENDS: [char; 5] = ['<', '>', '"', '\'', ','];
+/// The characters besides whitespace that end a shell's word, or only quote it.
+const WORD_ENDS: [char; 4] = ['<', '>', '"', '\''];
+
+/// The marks that a sentence may put after a word. An asterisk is for emphasis, and may also come before the word.
+const PUNCTUATION: [char; 6] = ['.', ',', ':', '!', '?', '*'];
 
 /// What a command runs in a rehearsal.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -56,7 +59,7 @@ pub(in crate::transcript) fn rehearsal_in_page(layout: &Layout, page: &Page) -> 
             let next = saved.get(indices.end).filter(|_| !page.code_lines.contains(&indices.end));
             let next = next.map_or("", |line| line.trim_start_matches(['>', ' ']));
             let started = rehearsed_in_prose(&format!("{text} {next}"));
-            // What the next line starts by itself is reported with the number of that line.
+            // If the next line alone starts the same rehearsals, leave them to it, so that the message has its number.
             if started != rehearsed_in_prose(next) {
                 open.0.extend(started.into_iter().map(|it| (index + 1, it)));
             }
@@ -118,23 +121,36 @@ fn joined(lines: &[&str], marks: &[char]) -> impl Iterator<Item = (Range<usize>,
     })
 }
 
-/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:".
-fn rehearsed_in_prose(text: &str) -> Vec<Rehearsed> {
-    text.split('`').filter_map(|part| rehearsed(part, false).filter(|_| leaves_prompt(part))).collect()
+/// Returns whether a line of prose starts a rehearsal.
+pub(crate) fn is_rehearsal_in_prose(line: &str) -> bool {
+    !rehearsed_in_prose(line).is_empty()
 }
 
-/// Returns whether a rehearsed command leaves the reader at a prompt. A tool that reads a file with `-f` or `<` does
-/// not, and neither does the mere mention of `hsmd exec --rehearse`.
-fn leaves_prompt(command: &str) -> bool {
-    let starts_tool = |call: &str| {
-        // Other programs may stand before the tool, as in `ssh -t host cloudhsm_mgmt_util`.
-        let from_tool = words(call).into_iter().skip_while(|word| tool_of_program(word).is_none());
-        started_tool(&Vec::from_iter(from_tool).join(" ")).is_some() && !call.contains("< ")
+/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:". A tool whose input is
+/// a pipe or a file does not count, because it has no session that the page could show.
+fn rehearsed_in_prose(text: &str) -> Vec<Rehearsed> {
+    let started_by = |part: &str| {
+        let (before_option, _) = REHEARSE.iter().find_map(|option| part.split_once(option))?;
+        // The row of a table has bars, too.
+        let is_piped = before_option.contains(" | ") && !part.starts_with('|');
+        let words = words_in_prose(part);
+        match words.as_slice() {
+            // `hsmd exec --rehearse` without a cluster is only mentioned.
+            [_, "exec", _] => None,
+            _ if has_exec(&words) => rehearsed(&words.join(" "), false),
+            _ if is_piped || part.contains("< ") => None,
+            _ => calls(part).find_map(rehearsed_tool).map(Rehearsed::Tool),
+        }
     };
-    match words(command).as_slice() {
-        [_, "exec", _] => false,
-        words => has_exec(words) || calls(command).filter(|call| has_option(call)).any(starts_tool),
-    }
+    text.split('`').filter_map(started_by).collect()
+}
+
+/// Returns the tool whose rehearsed session some words of a sentence start. Other words may stand around the call, as
+/// in "key_mgmt_util cannot do that, so run ssh -t host cloudhsm_mgmt_util prod --rehearse now".
+fn rehearsed_tool(text: &str) -> Option<Tool> {
+    let words = words_in_prose(text);
+    let mut from_each_tool = words.chunk_by(|_, next| tool_of_program(next).is_none());
+    started_tool(&from_each_tool.find(|call| call.iter().any(|word| REHEARSE.contains(word)))?.join(" "))
 }
 
 /// Returns what a line runs in a rehearsal, if anything. A command in backticks does not count, because a backtick
@@ -144,7 +160,7 @@ fn leaves_prompt(command: &str) -> bool {
 /// many other programs have.
 fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
     let [rehearse_option, _] = REHEARSE;
-    if !has_option(line) {
+    if !REHEARSE.iter().any(|option| line.contains(option)) {
         return None;
     }
     let is_for_shell =
@@ -172,12 +188,8 @@ fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
     })
 }
 
-fn has_option(text: &str) -> bool {
-    REHEARSE.iter().any(|option| text.contains(option))
-}
-
-/// Returns each command of a line, and then the whole line. That is for a command substitution, as in
-/// `cloudhsm_mgmt_util $(cat name) --rehearse`, which has a command's end inside the call.
+/// Returns each command of a line, and then the whole line. The whole line is needed for
+/// `cloudhsm_mgmt_util $(cat name) --rehearse`, where `(` would split the call.
 fn calls(line: &str) -> impl Iterator<Item = &str> {
     line.split(COMMAND_ENDS).chain([line])
 }
@@ -185,6 +197,10 @@ fn calls(line: &str) -> impl Iterator<Item = &str> {
 fn words(call: &str) -> Vec<&str> {
     let ends_word = |it: char| it.is_whitespace() || WORD_ENDS.contains(&it) || COMMAND_ENDS.contains(&it);
     call.split(ends_word).filter(|word| !word.is_empty()).collect()
+}
+
+fn words_in_prose(text: &str) -> Vec<&str> {
+    words(text).into_iter().map(|word| word.trim_start_matches('*').trim_end_matches(PUNCTUATION)).collect()
 }
 
 fn has_exec(words: &[&str]) -> bool {

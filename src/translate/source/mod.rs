@@ -20,7 +20,7 @@ use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
-use crate::transcript::markdown::rehearsal_in_lines;
+use crate::transcript::markdown::{is_rehearsal_in_prose, rehearsal_in_lines};
 use crate::ui::{REHEARSAL, REHEARSAL_END};
 use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
@@ -257,13 +257,12 @@ impl Source {
     fn flag_rehearsal(&mut self, text: &str) {
         let is_sign = |line: &str| {
             let is_notice = line.trim_prefix('[').starts_with(REHEARSAL) || line.starts_with(REHEARSAL_END);
-            // A demand at a prompt is translated, but one in the comment of a page would be lost.
+            // `#! options --rehearse` on a line of its own is translated. Inside a page's comment, it would be lost.
             let comment = line.strip_prefix("<!--").map(|it| it.trim_suffix("-->").trim());
-            is_notice || comment.is_some_and(Directive::is_demand)
+            is_notice || comment.is_some_and(Directive::is_demand) || is_rehearsal_in_prose(line)
         };
         let sign = || numbered(text).find(|(_, line)| is_sign(line.trim()));
-        // In a page, a sentence may have the command in backticks.
-        if let Some(number) = rehearsal_in_lines(text.replace('`', " ").lines()).or_else(|| Some(sign()?.0)) {
+        if let Some(number) = rehearsal_in_lines(text.lines()).or_else(|| Some(sign()?.0)) {
             self.flag(number, "this was a rehearsal, but the translation would act for real");
         }
     }

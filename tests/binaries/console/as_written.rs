@@ -248,6 +248,9 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
         "Start `ssh -t host 'cloudhsm_mgmt_util cluster --rehearse'`, and enter:\n\n".to_owned(),
         "Start <code>cloudhsm_mgmt_util cluster --rehearse</code>, and enter:\n\n".to_owned(),
         "Start cloudhsm_mgmt_util cluster --rehearse, and enter:\n\n".to_owned(),
+        "cloudhsm-cli cannot do that, so start **cloudhsm_mgmt_util cluster --rehearse**:\n\n".to_owned(),
+        "Start cloudhsm_mgmt_util cluster --rehearse now, or\ncloudhsm_mgmt_util -f a later.\n\n".to_owned(),
+        "| Step | Command |\n| --- | --- |\n| 1 | cloudhsm_mgmt_util cluster --rehearse |\n\n".to_owned(),
         skipped("$ cloudhsm_mgmt_util $(cat name) --rehearse"),
         skipped("$ cloudhsm_mgmt_util check a.md && cloudhsm_mgmt_util cluster --rehearse"),
     ];
@@ -270,6 +273,7 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
         skipped("      --rehearse   Run on throw-away copies"),
         "First try `cloudhsm_mgmt_util cluster --rehearse -f leaver.txt`.\n\n".to_owned(),
         "First try `ssh host cloudhsm_mgmt_util cluster --rehearse < leaver.txt`.\n\n".to_owned(),
+        "First try `cat leaver.txt | cloudhsm_mgmt_util cluster --rehearse`.\n\n".to_owned(),
         "The option `--rehearse` and `hsmd exec --rehearse` only show the changes.\n\n".to_owned(),
     ] {
         lasting.write("a.md", &(without_session + &block(SESSION)));
@@ -310,6 +314,7 @@ fn an_update_does_not_change_the_older_key_that_has_the_recorded_handle() {
         assert_logged(&refused, "the new key's handle is not 7");
         assert!(!lasting.play(FILE, &format!("{ALICE}listKeys\n")).stdout.contains("bob"));
         assert_eq!(lasting.run("cat 1.transcript").stdout, creation);
+        assert!(!refused.stderr.contains("update this file alone"), "{}", refused.stderr);
     }
     // If no later file names the handle, it may differ.
     lasting.write("2.transcript", LISTING);

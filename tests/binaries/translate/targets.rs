@@ -150,6 +150,8 @@ fn a_rehearsal_is_not_translated_into_a_real_run() {
     let reported = format!("{saved}End of the rehearsal. The real run would make 1 change:\n");
     let new = Case::new(&reported).translate(&[]).with_code(4).stdout;
     assert!(new.contains("# TODO line 3: this was a rehearsal"), "{new}");
+    let mention = "This page runs `cloudhsm_mgmt_util` for real, so do not pass `--rehearse`.";
+    Case::new(&format!("{mention}\n```\n{saved}```\n")).translate(&[]).with_code(0);
     Case::new(&format!("$ rsync --dry-run a b\n$ cloudhsm_mgmt_util prod\n{saved}"))
         .translate(&[])
         .with_code(0);

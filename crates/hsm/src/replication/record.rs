@@ -173,8 +173,8 @@ impl Record {
         let mut held = Vec::from_iter(self.known_rights().filter(|right| self.holds(right)).cloned());
         held.sort();
         held.dedup();
-        // `KeyPast::dots` restores the empty entries from `held`. It cannot do so for a migrated key, which also holds
-        // rights without an entry.
+        // An empty entry means that the right was granted and never withdrawn. It is left out, because `KeyPast::dots`
+        // infers it from `held`. A migrated key keeps it, because `held` also has the rights from before the migration.
         let needs_entry = |(_, dots): &&(Right, Dots)| !dots.is_empty() || !self.migrated.is_empty();
         KeyPast {
             copies: self.copies.clone(),

@@ -428,7 +428,11 @@ impl Checked {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
         // A later file may have been kept from deleting by this one, so it must not be told to run alone.
+        // Nor must a file whose handle a later file may name: alone, its update would hide that the handle has changed.
+        let has_named_handle =
+            self.case.findings.iter().any(|it| matches!(it.kind, FindingKind::NamedHandle(_)));
         if self.shares_lasting_update
+            && !has_named_handle
             && self.case.invites_another_update()
             && !mem::replace(&mut said.update_alone, true)
         {
