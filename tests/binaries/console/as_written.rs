@@ -280,8 +280,13 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
         lasting.run(&format!("{CHECK} a.md")).with_code(0);
         assert!(lasting.has_deleted_bob());
     }
+}
 
-    lasting.write("a.md", &format!("# Title\n\nStart `{}`:\n\n{}", &start[2..], block(SESSION)));
+#[test]
+fn the_refusal_of_a_rehearsal_names_the_sentence_that_starts_it() {
+    let lasting = Lasting::new();
+    let sentence = "Start `cloudhsm_mgmt_util cluster --rehearse`:";
+    lasting.write("a.md", &format!("# Title\n\n{sentence}\n\n```console\n{SESSION}```\n"));
     assert_logged(&lasting.run(&format!("{CHECK} a.md")).with_code(2), "a.md:3: this is a rehearsal");
 }
 
