@@ -11,7 +11,8 @@ use crate::transcript::text_file::TextFile;
 use crate::ui::hex::parse_number;
 use protocol::key::KeyHandle;
 
-/// Each handle that a line names, with the position of the last such line.
+/// Each handle that a line names, with the position of the last such line. A position is the line's place in its file
+/// or, after [`of_files`](Self::of_files), the file's index in the run.
 #[derive(Default)]
 pub(crate) struct NamedHandles(HashMap<u32, usize>);
 

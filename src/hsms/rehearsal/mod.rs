@@ -58,7 +58,9 @@ struct Copy {
 /// An error from starting or ending a rehearsal.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RehearsalError {
-    #[error("--rehearse needs the directory of a lasting cluster, or a backup; for --dev-dir DIR, pass DIR")]
+    #[error(
+        "--rehearse needs the directory of a lasting cluster, or a backup; in place of --dev-dir DIR, pass DIR"
+    )]
     NoCluster,
     #[error("--rehearse: {} is not in the directory of a cluster\n{ON_A_BACKUP}", .0.display())]
     NoDirectory(PathBuf),

@@ -4,7 +4,8 @@
 //! command would therefore run for real.
 //!
 //! A page may rehearse a change in skipped blocks, and then make it. A wrong guess at the end of the rehearsal would
-//! run a rehearsed step. So only `#! real` ends a rehearsal, unless the page shows the end of a tool's own session.
+//! run a rehearsed step. So a rehearsal lasts until `#! real`. The rehearsal of a single tool also ends where the page
+//! quits that tool, or starts it again in a block that runs.
 
 use std::ops::Range;
 
@@ -24,8 +25,8 @@ const COMMAND_ENDS: [char; 5] = [';', '|', '&', '(', ')'];
 /// The characters besides whitespace that end a shell's word, or only quote it.
 const WORD_ENDS: [char; 4] = ['<', '>', '"', '\''];
 
-/// The marks that a sentence may put after a word. An asterisk is for emphasis, and may also come before the word.
-const PUNCTUATION: [char; 6] = ['.', ',', ':', '!', '?', '*'];
+/// The marks that a sentence, an emphasis or a link may put around a word.
+const PUNCTUATION: [char; 11] = ['.', ',', ':', '!', '?', '*', '_', '[', ']', '“', '”'];
 
 /// What a command runs in a rehearsal.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -40,8 +41,8 @@ enum Rehearsed {
 #[derive(Default)]
 struct Open(Vec<(usize, Rehearsed)>);
 
-/// Returns the number of the line that starts a rehearsal, if the page must not run for real because of it. That is so
-/// if the line is code that is not skipped, or if `check` would change something before the rehearsal has ended.
+/// Returns the number of the line that starts a rehearsal, if the page must not run for real because of it. A page
+/// must not run if it starts a rehearsal in a block that is not skipped, or has a change before the rehearsal's end.
 pub(in crate::transcript) fn rehearsal_in_page(layout: &Layout, page: &Page) -> Option<usize> {
     let saved = Vec::from_iter(layout.lines.iter().map(|line| line.saved.as_str()));
     let mut open = Open::default();
@@ -126,48 +127,56 @@ pub(crate) fn is_rehearsal_in_prose(line: &str) -> bool {
     !rehearsed_in_prose(line).is_empty()
 }
 
-/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:". A tool whose input is
-/// a pipe or a file does not count, because it has no session that the page could show.
+/// Returns what a sentence starts, as in "Run `cloudhsm_mgmt_util prod --rehearse`, and enter:".
 fn rehearsed_in_prose(text: &str) -> Vec<Rehearsed> {
     let started_by = |part: &str| {
-        let (before_option, _) = REHEARSE.iter().find_map(|option| part.split_once(option))?;
-        // The row of a table has bars, too.
-        let is_piped = before_option.contains(" | ") && !part.starts_with('|');
         let words = words_in_prose(part);
         match words.as_slice() {
             // `hsmd exec --rehearse` without a cluster is only mentioned.
-            [_, "exec", _] => None,
-            _ if has_exec(&words) => rehearsed(&words.join(" "), false),
-            _ if is_piped || part.contains("< ") => None,
-            _ => calls(part).find_map(rehearsed_tool).map(Rehearsed::Tool),
+            [_, "exec", _] => Vec::new(),
+            _ if has_exec(&words) => Vec::from_iter(rehearsed(&words.join(" "), false)),
+            _ if reads_file(part) => Vec::new(),
+            _ => {
+                let from_each_tool = words.chunk_by(|_, next| tool_of_program(next).is_none());
+                from_each_tool.filter_map(rehearsed_tool).map(Rehearsed::Tool).collect()
+            }
         }
     };
-    text.split('`').filter_map(started_by).collect()
+    text.split('`').filter(|part| has_option(part)).flat_map(started_by).collect()
 }
 
-/// Returns the tool whose rehearsed session some words of a sentence start. Other words may stand around the call, as
-/// in "key_mgmt_util cannot do that, so run ssh -t host cloudhsm_mgmt_util prod --rehearse now".
-fn rehearsed_tool(text: &str) -> Option<Tool> {
-    let words = words_in_prose(text);
-    let mut from_each_tool = words.chunk_by(|_, next| tool_of_program(next).is_none());
-    started_tool(&from_each_tool.find(|call| call.iter().any(|word| REHEARSE.contains(word)))?.join(" "))
+/// Returns whether a text surely rehearses only a file, and so no session that the page could show. Accepts
+/// `cat a | cloudhsm_mgmt_util prod --rehearse` and `cloudhsm_mgmt_util prod --rehearse < a`.
+fn reads_file(text: &str) -> bool {
+    let [option, _] = REHEARSE;
+    let is_piped = text.starts_with("cat ") && text.contains('|') && !text.contains(['&', ';']);
+    text.matches(option).count() == 1 && (is_piped || text.contains(&format!("{option} < ")))
+}
+
+/// Returns the tool whose rehearsed session these words start. They run from a tool's name up to the next such name.
+fn rehearsed_tool(words: &[&str]) -> Option<Tool> {
+    let (before, rest) = words.split_at(words.iter().position(|word| REHEARSE.contains(word))?);
+    // The sentence may go on after the options, as in "--rehearse, but do not use -f".
+    let call = before.iter().chain(rest.iter().take_while(|word| word.starts_with('-')));
+    started_tool(&Vec::from_iter(call.copied()).join(" "))
 }
 
 /// Returns what a line runs in a rehearsal, if anything. A command in backticks does not count, because a backtick
 /// sticks to the tool's name and to the option.
 ///
-/// In a line for a shell, any program may be an alias or a wrapper of a tool. That does not hold for `--dry-run`, which
-/// many other programs have.
+/// In a line for a shell, any program with `--rehearse` counts, because it may wrap a tool. `--dry-run` counts only
+/// after a tool or `hsmd exec`, because many other programs have it.
 fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
     let [rehearse_option, _] = REHEARSE;
-    if !REHEARSE.iter().any(|option| line.contains(option)) {
+    if !has_option(line) {
         return None;
     }
     let is_for_shell =
         may_be_for_shell || shell_command(line.trim_start()).is_some() || line.starts_with('$');
     let has_subcommand = |words: &[&str]| words.iter().any(|word| WITHOUT_SESSION.contains(word));
 
-    calls(line).find_map(|call| {
+    // The whole line is tried too, because `(` would split the call `cloudhsm_mgmt_util $(cat name) --rehearse`.
+    line.split(COMMAND_ENDS).chain([line]).find_map(|call| {
         let words = words(call);
         let (before, rest) = words.split_at(words.iter().position(|word| REHEARSE.contains(word))?);
         if has_exec(before) {
@@ -188,10 +197,8 @@ fn rehearsed(line: &str, may_be_for_shell: bool) -> Option<Rehearsed> {
     })
 }
 
-/// Returns each command of a line, and then the whole line. The whole line is needed for
-/// `cloudhsm_mgmt_util $(cat name) --rehearse`, where `(` would split the call.
-fn calls(line: &str) -> impl Iterator<Item = &str> {
-    line.split(COMMAND_ENDS).chain([line])
+fn has_option(text: &str) -> bool {
+    REHEARSE.iter().any(|option| text.contains(option))
 }
 
 fn words(call: &str) -> Vec<&str> {
@@ -200,7 +207,7 @@ fn words(call: &str) -> Vec<&str> {
 }
 
 fn words_in_prose(text: &str) -> Vec<&str> {
-    words(text).into_iter().map(|word| word.trim_start_matches('*').trim_end_matches(PUNCTUATION)).collect()
+    text.split('—').flat_map(words).map(|word| word.trim_matches(PUNCTUATION)).collect()
 }
 
 fn has_exec(words: &[&str]) -> bool {

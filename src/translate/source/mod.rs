@@ -252,8 +252,8 @@ impl Source {
         true
     }
 
-    /// Flags the line that starts a rehearsal, or else one that only a rehearsal has. The translation would do for
-    /// real what the old tool did to a copy.
+    /// Flags the command that starts a rehearsal. If there is none, flags the first other sign of a rehearsal, such as
+    /// its notice or its report. The translation would do for real what the old tool did to a copy.
     fn flag_rehearsal(&mut self, text: &str) {
         let is_sign = |line: &str| {
             let is_notice = line.trim_prefix('[').starts_with(REHEARSAL) || line.starts_with(REHEARSAL_END);

@@ -285,9 +285,22 @@ fn a_rehearsal_in_a_page_lasts_until_the_page_shows_or_states_its_end() {
 #[test]
 fn the_refusal_of_a_rehearsal_names_the_sentence_that_starts_it() {
     let lasting = Lasting::new();
-    let sentence = "Start `cloudhsm_mgmt_util cluster --rehearse`:";
-    lasting.write("a.md", &format!("# Title\n\n{sentence}\n\n```console\n{SESSION}```\n"));
-    assert_logged(&lasting.run(&format!("{CHECK} a.md")).with_code(2), "a.md:3: this is a rehearsal");
+    for sentence in [
+        "Start `cloudhsm_mgmt_util cluster --rehearse`:",
+        "Start cloudhsm_mgmt_util cluster --rehearse.\nIt takes < 5 s, and needs no -f here.",
+        "Try cloudhsm_mgmt_util cluster --rehearse -f a, or start cloudhsm_mgmt_util cluster --rehearse:",
+        "`hsmd status cluster | head && cloudhsm_mgmt_util cluster --rehearse`",
+        "`cloudhsm_mgmt_util $(ls | head -1) --rehearse`",
+        "`cloudhsm_mgmt_util < cluster > --rehearse`",
+        "Try | cloudhsm_mgmt_util cluster --rehearse",
+        "Start _cloudhsm_mgmt_util cluster --rehearse_:",
+        "Start [cloudhsm_mgmt_util cluster --rehearse](rehearsal.md):",
+        "Start “cloudhsm_mgmt_util cluster --rehearse”—it is safe:",
+    ] {
+        lasting.write("a.md", &format!("# Title\n\n{sentence}\n\n```console\n{SESSION}```\n"));
+        assert_logged(&lasting.run(&format!("{CHECK} a.md")).with_code(2), "a.md:3: this is a rehearsal");
+        assert!(!lasting.has_deleted_bob(), "{sentence}");
+    }
 }
 
 #[test]

@@ -248,6 +248,7 @@ impl CheckArguments {
         if !self.update || !hsms.has_safety_stops() {
             return NamedHandles::default();
         }
+        // The first file follows no other, and a file that already has a verdict does not run.
         let later = found.iter().enumerate().skip(1).filter(|(_, file)| file.verdict.is_none());
         NamedHandles::of_files(
             later.map(|(index, file)| (index, file.path.as_path())),
@@ -427,10 +428,11 @@ impl Checked {
         if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
             self.case.findings.push(FindingKind::RanOnLastingCluster.into());
         }
-        // A later file may have been kept from deleting by this one, so it must not be told to run alone.
-        // Nor must a file whose handle a later file may name: alone, its update would hide that the handle has changed.
+        // If a later file names the handle of this file's new key, an update of this file alone would hide that the
+        // handle has changed.
         let has_named_handle =
             self.case.findings.iter().any(|it| matches!(it.kind, FindingKind::NamedHandle(_)));
+        // A later file may have been kept from deleting by this one, so it must not be told to run alone.
         if self.shares_lasting_update
             && !has_named_handle
             && self.case.invites_another_update()
