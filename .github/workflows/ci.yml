@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
@@ -29,7 +29,7 @@ jobs:
     runs-on: macos-15
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: cargo build --locked && echo "$PWD/target/debug" >> "$GITHUB_PATH"
       - run: cloudhsm_mgmt_util --dev 3 < examples/first_session.txt
       - run: cloudhsm_mgmt_util check --dev 2 examples/runbook.transcript

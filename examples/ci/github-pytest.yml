@@ -17,8 +17,8 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.13"
       - name: Fetch the source of the tools
@@ -33,7 +33,7 @@ jobs:
           git checkout --quiet FETCH_HEAD
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
           echo "$PWD/target/debug" >> "$GITHUB_PATH"
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: cache
         with:
           key: cloudhsm-tools-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
@@ -49,7 +49,7 @@ jobs:
           cd "$RUNNER_TEMP/cloudhsm"
           cargo build --locked
       # Saved here, because the end of the job would save it only after a success.
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: steps.cache.outputs.cache-hit != 'true'
         with:
           key: ${{ steps.cache.outputs.cache-primary-key }}
@@ -65,7 +65,7 @@ jobs:
         env:
           PYTHONPATH: ${{ runner.temp }}/cloudhsm/packaging/python
         run: pytest -p pytest_cloudhsm --junit-xml tests.xml tests
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: tests

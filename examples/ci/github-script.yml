@@ -19,7 +19,7 @@ jobs:
   run:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Fetch the source of the tools
         id: source
         env:
@@ -31,7 +31,7 @@ jobs:
           git fetch --quiet --depth 1 "${GIT_URL:?set the repository variable CLOUDHSM_GIT_URL}" "${GIT_REF:-HEAD}"
           git checkout --quiet FETCH_HEAD
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: cache
         with:
           key: cloudhsm-script-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
@@ -44,7 +44,7 @@ jobs:
           cd "$RUNNER_TEMP/cloudhsm"
           cargo build --locked --bin hsmd --lib
       # Saved here, because the end of the job would save it only after a success.
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: steps.cache.outputs.cache-hit != 'true'
         with:
           key: ${{ steps.cache.outputs.cache-primary-key }}

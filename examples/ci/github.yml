@@ -17,7 +17,7 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - name: Fetch the source of the tools
         id: source
         env:
@@ -30,7 +30,7 @@ jobs:
           git checkout --quiet FETCH_HEAD
           echo "commit=$(git rev-parse HEAD)" >> "$GITHUB_OUTPUT"
           echo "$PWD/target/debug" >> "$GITHUB_PATH"
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: cache
         with:
           key: cloudhsm-console-${{ runner.os }}-${{ runner.arch }}-${{ steps.source.outputs.commit }}
@@ -42,7 +42,7 @@ jobs:
           cd "$RUNNER_TEMP/cloudhsm"
           cargo build --locked --no-default-features --bin cloudhsm_mgmt_util
       # Saved here, because the end of the job would save it only after a success.
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: steps.cache.outputs.cache-hit != 'true'
         with:
           key: ${{ steps.cache.outputs.cache-primary-key }}
@@ -54,7 +54,7 @@ jobs:
         # env:
         #   CLOUDHSM_VAR_FIRST_PASSWORD: ${{ secrets.FIRST_PASSWORD }}
         run: cloudhsm_mgmt_util check --fail-skipped --dev 2 --junit runbooks.xml runbooks
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: runbooks

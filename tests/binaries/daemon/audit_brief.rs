@@ -114,7 +114,7 @@ fn an_age_counts_back_from_now() {
     ] {
         assert_eq!(brief(&cluster, &format!("--user bob {options}")).len(), count, "{options}");
     }
-    for options in ["--since 7", "--all", "--brief --json"] {
+    for options in ["--since 7", "--since 7days", "--since=-1d", "--since=", "--all", "--brief --json"] {
         beside(&cluster, &format!("hsmd audit cluster {options}")).with_code(2);
     }
 }

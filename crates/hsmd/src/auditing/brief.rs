@@ -1,6 +1,7 @@
 //! Describes an [`Event`] in one line, for `hsmd audit --brief`: when, who, what, on which user or key, and the result.
 
-use std::time::{Duration, UNIX_EPOCH};
+use time::format_description::well_known::Rfc3339;
+use time::{Duration, OffsetDateTime};
 
 use super::timeline::{Entry, Event};
 use hsm::audit::{AuditRecord, KeyField, Shares};
@@ -42,9 +43,8 @@ pub fn describe(event: &Event, hsms: &[String]) -> String {
 
 /// Formats a time in the form that `--since` takes, such as `2027-01-05T12:00:00Z`.
 fn time(micros: u64) -> String {
-    /// The last second of the year 9999, after which RFC 3339 has no form.
-    const LATEST: Duration = Duration::from_secs(253_402_300_799);
-    humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_micros(micros).min(LATEST)).to_string()
+    let seconds = Duration::seconds(i64::try_from(micros / 1_000_000).unwrap_or(i64::MAX));
+    OffsetDateTime::UNIX_EPOCH.saturating_add(seconds).format(&Rfc3339).unwrap_or_default()
 }
 
 /// A client may send any name, so the name is escaped.

@@ -1,12 +1,20 @@
 //! Selects the audit records that `hsmd audit` prints.
 
-use std::time::Duration;
-
 use time::format_description::well_known::{Iso8601, Rfc3339};
-use time::{Date, OffsetDateTime};
+use time::{Date, Duration, OffsetDateTime};
 
 use hsm::audit::AuditRecord;
 use protocol::key::KeyHandle;
+
+/// The units of an age.
+const UNITS: [(char, Duration); 6] = [
+    ('s', Duration::SECOND),
+    ('m', Duration::MINUTE),
+    ('h', Duration::HOUR),
+    ('d', Duration::DAY),
+    ('w', Duration::WEEK),
+    ('y', Duration::days(365)),
+];
 
 /// Conditions that a record must all meet. The default selects every record.
 #[derive(Clone, Debug, Default)]
@@ -46,12 +54,18 @@ impl Selection {
 pub fn parse_time(text: &str) -> Result<u64, &'static str> {
     let date = || Date::parse(text, &Iso8601::DATE).ok().filter(|_| text.len() == "2027-01-05".len());
     let time = OffsetDateTime::parse(text, &Rfc3339).ok().or_else(|| Some(date()?.midnight().assume_utc()));
-    let time = time.or_else(|| humantime::parse_duration(text).ok().map(ago));
+    let time = time.or_else(|| Some(OffsetDateTime::now_utc().saturating_sub(parse_age(text)?)));
     let time =
         time.ok_or("expected a date, a time or an age, such as 2027-01-05, 2027-01-05T12:00:00Z, 7d or 2h")?;
     Ok(u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0))
 }
 
-fn ago(age: Duration) -> OffsetDateTime {
-    OffsetDateTime::now_utc().saturating_sub(age.try_into().unwrap_or(time::Duration::MAX))
+/// Parses an age such as `7d` or `1h 30m`.
+fn parse_age(text: &str) -> Option<Duration> {
+    let parse_term = |term: &str| {
+        let (count, unit) = UNITS.iter().find_map(|(name, unit)| Some((term.strip_suffix(*name)?, unit)))?;
+        unit.checked_mul(count.trim_start().parse::<u32>().ok()?.try_into().ok()?)
+    };
+    let terms = text.split_inclusive(char::is_alphabetic).map(parse_term);
+    terms.reduce(|sum, term| sum?.checked_add(term?))?
 }
