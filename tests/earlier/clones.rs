@@ -5,7 +5,7 @@ use testutils::process::{Exited, Process, console, run, utf8};
 
 use crate::Fixture;
 
-const RELEASES: [&str; 2] = ["4069609-clones", "cfe7037-clones"];
+const RELEASES: [&str; 3] = ["4069609-clones", "cfe7037-clones", "bdae4d9-clones"];
 
 /// Server 0 is the cluster, and server 1 its clone. Each runs in a fixture of its own, which has its own address.
 struct Pair {

@@ -29,7 +29,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 52] = [
+const RELEASES: [&str; 54] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -102,6 +102,9 @@ const RELEASES: [&str; 52] = [
     // 2.0.0 as released
     "cfe7037",
     "cfe7037-killed",
+    // 2.1.0
+    "bdae4d9",
+    "bdae4d9-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
