@@ -145,7 +145,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
     runner.environment.cluster_id = arguments.cluster_id;
 
     let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
-    let previews = || Vec::from_iter(is_interactive.then(ui::Preview::of_standard_input).flatten());
+    let previews = || Vec::from_iter(is_interactive.then(ui::Preview::of_standard_input));
 
     let program = Program {
         tool: Tool::Cli,
@@ -159,7 +159,7 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         carry_over: ui::CarryOver::default(),
         completion: CompletionData::default(),
         handover: None,
-        refusal: runner.refuse_unrehearsed(Tool::Cli, previews),
+        refusal: runner.look_ahead(Tool::Cli, previews),
     };
 
     let mut mode = arguments.mode;

@@ -47,15 +47,26 @@ impl Runner {
             .map(|error| DirectiveError::new(line, error))
     }
 
-    /// If a script demands a rehearsal in any of its lines, but this run would be real, reports that, and returns the
-    /// exit code. No line may run then, not even those above the demand.
-    pub(crate) fn refuse_unrehearsed(&self, tool: Tool, script: impl FnOnce() -> Vec<Preview>) -> Option<u8> {
+    /// Acts on the directives that cannot wait for their turn. `script` returns the sources of the tool's commands.
+    ///
+    /// If the script demands a rehearsal in any of its lines, but this run would be real, this function reports that,
+    /// and returns the exit code. No line may run then, not even those above the demand.
+    pub(crate) fn look_ahead(&self, tool: Tool, script: impl FnOnce() -> Vec<Preview>) -> Option<u8> {
+        if files::rehearsal::is_active() {
+            // The copy of a stopped member starts as down, and no tool would start without it.
+            let first = script().into_iter().next().unwrap_or_default();
+            let early = first.opening_directives().take_while(|line| Directive::may_precede_start(line));
+            // Each directive runs again in its turn, and its error is reported then.
+            early.filter_map(directive).for_each(|text| drop(self.run_directive(text)));
+            return None;
+        }
         if Needs::Rehearsal.are_met_by(self.clusters.kind) {
             return None;
         }
-        let (name, (number, line)) = script().into_iter().find_map(|Preview { name, directives }| {
-            Some((name, directives.into_iter().find(|(_, line)| Directive::is_demand(line))?))
-        })?;
+        let (name, (number, line)) =
+            script().into_iter().find_map(|Preview { name, directives, .. }| {
+                Some((name, directives.into_iter().find(|(_, line)| Directive::is_demand(line))?))
+            })?;
         ui::report(&format!("{name}:{number}: {}", DirectiveError::new(&line, RunnerError::NoRehearsal)));
         ui::report(&format!("{}: nothing was run", tool.name()));
         Some(code::WRONG)

@@ -120,10 +120,6 @@ impl Piped {
     ) -> Result<u8, RunnerError> {
         let Self { runner, target, stop, is_used, was_cut_short, .. } = self;
         let mut worst = 0;
-        // The copy of a stopped member starts as down, and no tool would start without it.
-        if self.driver != Driver::Recording && files::rehearsal::is_active() {
-            console.ask("", InputKind::Opening(Directive::may_precede_start));
-        }
 
         loop {
             let options = runner.options(SessionOptions::default());

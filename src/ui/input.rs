@@ -78,8 +78,6 @@ pub enum InputKind<'q> {
     },
     /// A password. Echo is turned off before the prompt is shown, because a program may answer at once.
     Password,
-    /// The directives with which a script begins, as far as this function accepts them, and they need no waiting.
-    Opening(fn(&str) -> bool),
     /// The directives below `quit` that begin another session. Only a script has any, and it does not wait for them.
     NextSession,
     /// The next line of `-c` or of a file that has not run, although it stands above any `quit`. It is not echoed.

@@ -157,7 +157,7 @@ pub(crate) fn not_ignored(signals: &[i32]) -> Vec<i32> {
 /// Returns the mask of ignored signals, with signal N at bit N. It is read from `/proc`, because there is no safe call
 /// to query a handler. Without `/proc` it is 0.
 fn ignored_signal_mask() -> u64 {
-    let status = files::read("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
+    let status = files::read_regular("/proc/self/status", files::limit::CONFIG).unwrap_or_default();
     let status = String::from_utf8_lossy(&status);
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     // The kernel has signal N at bit N - 1.

@@ -6,6 +6,7 @@
 //! [`config`] parses the configuration files.
 
 mod access_log;
+mod attributes;
 pub mod config;
 mod decoder;
 mod descriptor;
@@ -138,7 +139,8 @@ pub enum OverwriteError {
     System(#[from] AccessError),
 }
 
-/// Reads a file or a pipe that a command names, of at most `limit` bytes.
+/// Reads a file or a pipe that a command names as a key or as data, of at most `limit` bytes. `hsmd exec --rehearse`
+/// [puts such a file back](rehearsal::inputs) if its script removes it.
 ///
 /// # Errors
 ///
@@ -150,7 +152,20 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> 
         access_log::note_read(path, path);
         return pipe::read(path, limit);
     }
-    read_regular(path, limit)
+    let content = read_regular(path, limit)?;
+    rehearsal::inputs::keep(path)?;
+    Ok(content)
+}
+
+/// Opens a file or a pipe that a command names as data, and that may be too large for [`read`].
+///
+/// # Errors
+///
+/// Fails if the path cannot be opened, or a rehearsal cannot keep the file.
+pub fn open_input(path: impl AsRef<Path>) -> io::Result<File> {
+    let file = open(&path)?;
+    rehearsal::inputs::keep(path.as_ref())?;
+    Ok(file)
 }
 
 /// Reads a regular file of at most `limit` bytes. Pipes are refused, so this function never waits for a writer. It thus

@@ -1,4 +1,4 @@
-//! Replaces a file's content, atomically where possible. The file keeps its owner, its links and its mode.
+//! Replaces a file's content, atomically where possible. The file keeps its links and its [`Attributes`].
 //!
 //! The new content is written to a temporary file in the same directory, which is then renamed over the old file. Where
 //! that is impossible, or would change more than the content, the file is overwritten in place, which is not atomic.
@@ -6,15 +6,16 @@
 use std::fs::{self, File, Metadata, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
 use std::os::fd::BorrowedFd;
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use rustix::fs::{Access, OFlags, access, getxattr};
+use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
+use crate::attributes::Attributes;
 use crate::rehearsal::journal;
 use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
@@ -97,7 +98,7 @@ enum Method {
 /// The modes of new files, before the umask.
 pub(crate) const NEW_MODE: u32 = 0o644;
 const REPORT_MODE: u32 = 0o666;
-const SECRET_MODE: u32 = 0o600;
+pub(crate) const SECRET_MODE: u32 = 0o600;
 
 /// The flag that makes `open` refuse a symbolic link. The target's links have already been resolved, so if it is a link
 /// now, somebody else has planted that link.
@@ -151,7 +152,7 @@ impl StagedFile {
         })
     }
 
-    /// Copies the old file, with its owner, mode and modification time, to the first unused name, and returns that
+    /// Copies the old file, with its attributes and its modification time, to the first unused name, and returns that
     /// name. The function `name` builds each candidate from the file's path and a number, which is `""`, then `"2"`,
     /// `"3"` and so on. The copy gets a narrower mode if the same mode would let more users read it.
     ///
@@ -211,15 +212,23 @@ impl StagedFile {
 
 /// Does the work of [`StagedFile::back_up`], for a path whose links have been resolved.
 pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
-    let old = File::open(target)?;
-    let metadata = old.metadata()?;
-    let mut copy = write_beside(target, &old, SECRET_MODE)?;
+    copy_beside(target, &File::open(target)?, &Attributes::of(target)?, name)
+}
+
+/// Writes a file with the content and the modification time of `source`, and with these attributes, in the directory of
+/// `target`. The file gets the first unused name, as in [`StagedFile::back_up`].
+pub(crate) fn copy_beside(
+    target: &Path,
+    source: &File,
+    attributes: &Attributes,
+    name: impl Fn(&Path, &str) -> PathBuf,
+) -> io::Result<PathBuf> {
+    let mut copy = write_beside(target, source, SECRET_MODE)?;
     // A `Protection` may keep only key files with an old modification time. The copy needs the old time too, so
     // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
     // ignored.
-    let _ = metadata.modified().and_then(|time| copy.as_file().set_modified(time));
-    // If the file system cannot set the mode, the copy keeps the private mode with which it was created.
-    let _ = share_like_original(&copy, target, &metadata);
+    let _ = source.metadata()?.modified().and_then(|time| copy.as_file().set_modified(time));
+    attributes.give_to(copy.as_file(), copy.path());
     for count in 1_u32.. {
         let name = name(target, &if count == 1 { String::new() } else { count.to_string() });
         match copy.persist_noclobber(&name) {
@@ -231,29 +240,6 @@ pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> i
     Err(io::ErrorKind::AlreadyExists.into())
 }
 
-/// Gives a copy the owner, group and mode of its original, as far as that discloses the content to no further users.
-fn share_like_original(copy: &NamedTempFile, original: &Path, metadata: &Metadata) -> io::Result<()> {
-    const GROUP_BITS: u32 = 0o070;
-    const OTHERS_BITS: u32 = 0o007;
-
-    let has_same_group = fchown(copy.as_file(), None, Some(metadata.gid())).is_ok();
-    // Only root can give a file to another owner. If that fails, the copy belongs to this user.
-    let _ = fchown(copy.as_file(), Some(metadata.uid()), None);
-
-    // If the groups differ, or if either file has an ACL, the group bits of the two files apply to different users. The
-    // copy's group then gets no more than all other users, so 0660 becomes 0600, and 0664 becomes 0644.
-    let mut mode = metadata.mode();
-    if !has_same_group || has_acl(original) || has_acl(copy.path()) {
-        let granted_to_others = (mode & OTHERS_BITS) << 3;
-        mode &= !GROUP_BITS | granted_to_others;
-    }
-    copy.as_file().set_permissions(Permissions::from_mode(mode))
-}
-
-fn has_acl(path: &Path) -> bool {
-    getxattr(path, "system.posix_acl_access", &mut [0_u8; 0]).is_ok()
-}
-
 /// Chooses how to replace an existing regular file. A rename is preferred, because it is atomic.
 fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers) -> io::Result<Method> {
     let is_writable = access(target, Access::WRITE_OK).is_ok();
@@ -262,10 +248,14 @@ fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers
         Err(error) if is_writable && is_forbidden(&error) => return Ok(Method::Overwrite),
         new => new?,
     };
-    // A rename would lose the old file's ACL and its other hard links, and also its owner if that cannot be copied. In
-    // these cases, the file is overwritten in place, provided that it can be written.
-    let rename_loses_nothing =
-        copy_owner_and_mode(new.as_file(), old, readers).is_ok() && old.nlink() == 1 && !has_acl(target);
+    let mut attributes = Attributes::of(target)?;
+    let has_acl = attributes.acl.take().is_some();
+    if readers == Readers::Owner {
+        attributes.mode = SECRET_MODE;
+    }
+    // A rename would lose the old file's ACL, its other hard links, and whatever the new file cannot be given. In these
+    // cases, the file is overwritten in place, provided that it can be written.
+    let rename_loses_nothing = !has_acl && attributes.give_to(new.as_file(), new.path()) && old.nlink() == 1;
     Ok(if rename_loses_nothing || !is_writable { Method::Rename(new) } else { Method::Overwrite })
 }
 
@@ -284,16 +274,6 @@ fn write_beside(target: &Path, mut content: impl Read, mode: u32) -> io::Result<
     // Otherwise a power failure could leave an empty file under the final name.
     file.as_file().sync_all()?;
     Ok(file)
-}
-
-/// Gives a new file the old one's owner and, unless it holds a secret, its mode.
-fn copy_owner_and_mode(new: &File, old: &Metadata, readers: Readers) -> io::Result<()> {
-    let chown_result = fchown(new, Some(old.uid()), Some(old.gid()));
-    // The mode comes last, because a change of owner clears some of its bits.
-    if readers == Readers::Everybody {
-        new.set_permissions(old.permissions())?;
-    }
-    chown_result
 }
 
 /// Overwrites a file in place, and tries to restore the old content if that fails. The file is not truncated first, so

@@ -46,7 +46,6 @@ mod lost;
 mod masked;
 mod mirror;
 mod mutual_tls;
-mod original_logins;
 mod past;
 mod permission;
 mod persistence;
@@ -74,7 +73,7 @@ mod work;
 mod wrap;
 mod zeroize;
 
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use protocol::compare::Stamps;
@@ -119,7 +118,6 @@ use context::{Accepted, BatchItem, Context, Decide, RuleError, RuleResult};
 use key::MAX_SHARED;
 use keys::Keys;
 use lives::Lives;
-use original_logins::OriginalLogins;
 use quorum::MValues;
 use replication::{Recent, Records};
 use second_factor::Challenges;
@@ -175,9 +173,10 @@ pub struct Hsm {
     /// The challenges that sessions must sign as a second factor.
     #[serde(skip)]
     challenges: Challenges,
-    /// In a rehearsal's copy, the logins on the original. Restarting the copy does not end them.
+    /// In a rehearsal's copy, the users who are logged in on the original. They count as logged in here, too, until
+    /// their sessions are closed.
     #[serde(skip)]
-    original_logins: OriginalLogins,
+    original_logins: OrdSet<UserId>,
 }
 
 /// The identity that distinguishes an HSM from all others; it never changes.
@@ -260,7 +259,6 @@ impl Hsm {
     #[expect(clippy::too_many_lines, reason = "a table with an arm for each event")]
     pub fn apply(&mut self, event: &Event) {
         self.sessions.note_login_record(event);
-        self.original_logins.note(event);
         match event {
             Event::Made(identity) => self.identity = identity.clone(),
             Event::TypeSet(cluster_type) => self.cluster_type = *cluster_type,
@@ -281,7 +279,7 @@ impl Hsm {
             Event::TicketGiven { session, hash } => self.sessions.give_ticket(*session, *hash),
             Event::LoginJoined { session, user } => self.join(*session, *user),
             Event::LoggedOut(session) => self.log_out(*session),
-            Event::SessionsClosed { user, at } => drop(self.sessions_closed.insert(*user, *at)),
+            Event::SessionsClosed { user, at } => self.note_closed_sessions(*user, *at),
             Event::Performed(performed) => self.committed.remember(performed.clone()),
             Event::Recorded(record) => self.audit = record.head(),
             Event::KeyRecorded(record) => self.audit = record.to_record().head(),
@@ -397,7 +395,7 @@ impl Hsm {
             sessions: Sessions::default(),
             tokens: Tokens::default(),
             challenges: Challenges::default(),
-            original_logins: OriginalLogins::default(),
+            original_logins: OrdSet::new(),
         }
     }
 

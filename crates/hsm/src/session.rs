@@ -224,7 +224,23 @@ impl Hsm {
 
     /// Returns whether a user is logged in on any session other than `except`.
     pub(super) fn has_session(&self, user: UserId, except: Option<SessionId>) -> bool {
-        self.sessions_of(user).any(|session| Some(session) != except)
+        self.original_logins.contains(&user) || self.sessions_of(user).any(|session| Some(session) != except)
+    }
+
+    /// Returns the users who are logged in on any session.
+    #[must_use]
+    pub fn logged_in_users(&self) -> Vec<UserId> {
+        self.users.keys().copied().filter(|id| self.has_session(*id, None)).collect()
+    }
+
+    /// Tells a rehearsal's copy who is logged in on its original, so that it refuses what the original would refuse.
+    pub fn set_original_logins(&mut self, users: &[UserId]) {
+        self.original_logins = users.iter().copied().collect();
+    }
+
+    pub(super) fn note_closed_sessions(&mut self, user: UserId, at: u64) {
+        self.sessions_closed.insert(user, at);
+        self.original_logins.remove(&user);
     }
 
     pub(super) fn log_in(&mut self, session: SessionId, user: UserId) {

@@ -328,6 +328,7 @@ impl Hsm {
         self.lives.remove(id);
         self.users.remove(&id);
         self.sessions_closed.remove(&id);
+        self.original_logins.remove(&id);
         self.keys.forget_user(id);
     }
 

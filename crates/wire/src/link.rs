@@ -331,16 +331,16 @@ fn certificate_subject(session: &ClientConnection) -> Option<String> {
 }
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {
-    let tcp = match (address, files::rehearsal::routes()) {
-        (Address::Named(host, port), None) => {
+    let tcp = match address {
+        Address::Named(host, port) => {
             files::rehearsal::refuse_escaped()?;
-            TcpStream::connect(resolve(host, *port).await?.as_slice()).await?
-        }
-        (Address::Named(host, port), Some(routes)) => {
-            TcpStream::connect(copy_at(host, *port, &routes).await?).await?
+            match files::rehearsal::routes() {
+                None => TcpStream::connect(resolve(host, *port).await?.as_slice()).await?,
+                Some(routes) => TcpStream::connect(copy_at(host, *port, &routes).await?).await?,
+            }
         }
         // Only the HSMs of a test cluster are dialed like this.
-        (Address::Socket(socket), _) => TcpStream::connect(socket).await?,
+        Address::Socket(socket) => TcpStream::connect(socket).await?,
     };
     // A sandbox may forbid the options, and the connection works without them.
     if let Err(error) = keepalive::enable(&tcp) {

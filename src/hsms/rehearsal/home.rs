@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{env, io, mem};
 
-use super::report::describe_leftovers;
+use super::report::report_files;
 use crate::ui;
 use files::rehearsal::undo;
 
@@ -91,9 +91,7 @@ fn remove_abandoned() {
             && path.join(FILES).exists()
             && File::open(&path).is_ok_and(|directory| directory.try_lock().is_ok())
         {
-            if let Some(warning) = describe_leftovers(&undo::left_by_killed(&path)) {
-                ui::report(&warning);
-            }
+            report_files(&undo::left_by_killed(&path));
             // Loses nothing: the directory has only the copies of a rehearsal that has ended.
             drop(fs::remove_dir_all(path));
         }

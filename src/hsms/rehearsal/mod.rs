@@ -1,8 +1,8 @@
 //! `--rehearse`: runs a throw-away copy of every HSM of some lasting clusters, and reports what has changed on the
 //! copies.
 //!
-//! Nothing else in the programs treats a rehearsal specially. [`files::rehearsal`] sends their connections to the
-//! copies, so they run exactly the code of the real run.
+//! [`files::rehearsal`] sends the programs' connections to the copies, so each command runs the code of the real run.
+//! The few other places that know of a rehearsal call that module, for example to refuse to start a lasting cluster.
 
 mod home;
 mod report;
@@ -34,7 +34,7 @@ use protocol::message::{CLIENT_PORT, PORT};
 use report::Server;
 
 use crate::ui::{self, REHEARSAL, plural::counted};
-pub(crate) use report::{Report, describe_leftovers};
+pub(crate) use report::{Report, report_files};
 
 /// The running copies. Dropping this value removes them.
 pub(crate) struct Rehearsal {
@@ -135,11 +135,19 @@ impl Rehearsal {
             "{REHEARSAL} on throw-away copies of {}. The real HSMs do not change.",
             counted(self.copies.len(), "HSM")
         ));
-        for (number, _) in self.copies.iter().enumerate().filter(|(_, copy)| self.starts_down(copy)) {
-            ui::report(&format!(
-                "Server {number} is stopped, so its copy starts as down. To bring it back, begin the file with \
-                 #! server {number} is back. The tools and hsmd exec also take --fault 'server {number} is back'."
-            ));
+        for (number, copy) in self.copies.iter().enumerate() {
+            if self.starts_down(copy) {
+                ui::report(&format!(
+                    "Server {number} is stopped, so its copy starts as down. To bring it back, begin the file with \
+                     #! server {number} is back. The tools and hsmd exec also take --fault 'server {number} is back'."
+                ));
+            }
+            if matches!(copy.original, OriginalState::RunningEarlierRelease) {
+                ui::report(&format!(
+                    "warning: the hsmd of server {number} is of an earlier release, and does not tell who is logged \
+                     in. The real run fails if it deletes such a user, or changes that user's password."
+                ));
+            }
         }
         for fault in faults {
             self.inject(fault, &self.copies)?;
@@ -183,12 +191,7 @@ impl Rehearsal {
         // The copies do not replicate, but the originals will, whether or not the script runs.
         let before = self.settled(|copy| copy.before.clone());
         let after = self.settled(|copy| now(copy).unwrap_or_else(|| copy.before.clone()));
-        let servers =
-            self.copies.iter().zip(before.into_iter().zip(after)).map(|(copy, (before, after))| Server {
-                before,
-                after,
-                are_logins_known: !matches!(copy.original, OriginalState::RunningEarlierRelease),
-            });
+        let servers = before.into_iter().zip(after).map(|(before, after)| Server { before, after });
         Report::new(&Vec::from_iter(servers), files)
     }
 
@@ -300,9 +303,8 @@ fn start_copy(
     let before = copy_hsm(original, &copy)?;
     let state = OriginalState::of(original)?;
     let logins = match &state {
-        OriginalState::Running(activity) => Some(activity.logins.as_slice()),
-        OriginalState::Stopped => Some([].as_slice()),
-        OriginalState::RunningEarlierRelease => None,
+        OriginalState::Running(activity) => activity.logins.as_slice(),
+        OriginalState::Stopped | OriginalState::RunningEarlierRelease => &[],
     };
     let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let running = runtime.block_on(RunningHsm::start_copy(&copy, any_port, logins));

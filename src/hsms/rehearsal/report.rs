@@ -7,13 +7,14 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
-use crate::ui::REHEARSAL_END;
 use crate::ui::plural::counted;
-use crate::ui::sanitize::shown;
-use files::rehearsal::undo::Written;
+use crate::ui::sanitize::{escaped, shown};
+use crate::ui::{self, REHEARSAL_END};
+use files::os_error_text;
+use files::rehearsal::inputs::Rescued;
+use files::rehearsal::undo::{Files, Written};
 use hsm::Hsm;
 use hsm::changes::{Action, Change, Subject};
-use protocol::user::UserType;
 
 /// The number of lines in the text for each kind of change that can be undone. The JSON has all changes.
 const MAX_LINES: usize = 12;
@@ -22,26 +23,15 @@ const MAX_LINES: usize = 12;
 pub(super) struct Server {
     pub(super) before: Hsm,
     pub(super) after: Hsm,
-    /// Whether the original has told who is logged in. Otherwise its copy has assumed that everybody is.
-    pub(super) are_logins_known: bool,
 }
 
 pub(crate) struct Report {
     /// Each change, with the servers on which it was made.
     changes: BTreeMap<Change, Vec<usize>>,
-    /// Each login that would prevent a change, with the servers that have it.
-    logins: BTreeMap<Login, Vec<usize>>,
     server_count: usize,
     /// Whether the servers have different users, keys or certificates afterwards.
     would_differ: bool,
     files: Vec<PathBuf>,
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Login {
-    name: String,
-    user_type: UserType,
-    is_certain: bool,
 }
 
 impl Report {
@@ -49,15 +39,9 @@ impl Report {
     pub(super) fn new(servers: &[Server], mut files: Vec<PathBuf>) -> Self {
         files.sort();
         let mut changes = BTreeMap::<_, Vec<_>>::new();
-        let mut logins = BTreeMap::<_, Vec<_>>::new();
-        for (number, Server { before, after, are_logins_known }) in servers.iter().enumerate() {
+        for (number, Server { before, after }) in servers.iter().enumerate() {
             for change in after.changes_since(before) {
                 changes.entry(change).or_default().push(number);
-            }
-            for user in after.users_in_the_way(before) {
-                let name = user.name.as_str().to_owned();
-                let login = Login { name, user_type: user.user_type, is_certain: *are_logins_known };
-                logins.entry(login).or_default().push(number);
             }
         }
         let is_behind = |one: &Hsm, other: &Hsm| {
@@ -67,7 +51,7 @@ impl Report {
             servers.array_windows().any(|[Server { after: one, .. }, Server { after: other, .. }]| {
                 !one.differing_accounts(other).is_empty() || is_behind(one, other) || is_behind(other, one)
             });
-        Self { changes, logins, server_count: servers.len(), would_differ, files }
+        Self { changes, server_count: servers.len(), would_differ, files }
     }
 
     /// Returns the report for standard error.
@@ -89,22 +73,18 @@ impl Report {
             lines.push("It would write these files:".to_owned());
             lines.extend(summarized(self.files.iter().map(|file| shown_path(file)), MAX_LINES));
         }
-        lines.extend(self.logins.iter().map(|(login, servers)| login.warning(servers)));
         lines.join("\n")
     }
 
     /// Returns the report as a record of `--output json`, with the result of the whole script.
-    pub(crate) fn record(&self, is_ok: bool, outcome: &str) -> Value {
+    pub(crate) fn record(&self, is_ok: bool, outcome: &str) -> String {
         let files = Vec::from_iter(self.files.iter().map(|file| file.to_string_lossy()));
         let changes = Vec::from_iter(self.changes.iter().map(|(change, servers)| row(change, servers)));
-        let logins = Vec::from_iter(self.logins.iter().map(|(Login { name, user_type, is_certain }, servers)| {
-            json!({ "user": user_json(name, *user_type), "servers": servers, "certain": is_certain })
-        }));
-        json!({
+        let record = json!({
             "command": "rehearsal", "line": "", "scope": "global", "ok": is_ok, "outcome": outcome, "servers": [],
-            "text": [], "blocking_logins": logins,
-            "changes": changes, "servers_would_differ": self.would_differ, "files": files,
-        })
+            "text": [], "changes": changes, "servers_would_differ": self.would_differ, "files": files,
+        });
+        escaped(&record.to_string()).into_owned()
     }
 
     fn line(&self, Change { action, subject, detail }: &Change, servers: &[usize]) -> String {
@@ -134,35 +114,35 @@ impl Report {
     }
 }
 
-impl Login {
-    fn warning(&self, servers: &[usize]) -> String {
-        let Self { name, user_type, is_certain } = self;
-        let servers = format_servers(servers);
-        if *is_certain {
-            format!(
-                "The real run would FAIL now, because {name}({user_type}) is logged in on {servers}. \
-                 First stop that client, or close its sessions in the script: closeSessions {user_type} {name}"
-            )
-        } else {
-            format!(
-                "The real run fails if {name}({user_type}) is logged in on {servers}. \
-                 That hsmd is of an earlier release, and tells who is logged in only after a restart."
-            )
-        }
-    }
-}
-
-/// Returns a warning that names every file which is not as it was before a rehearsal, if there is one.
-pub(crate) fn describe_leftovers(written: &[Written]) -> Option<String> {
-    let line = |Written { path, obstacle, copies }: &Written| {
+/// Prints which inputs have been restored, and which written files are not as they were before the rehearsal.
+pub(crate) fn report_files(Files { written, rescued }: &Files) {
+    let rescue = |Rescued { path, place }: &Rescued| {
+        let outcome = match place {
+            Ok(place) if place == path => "put back".to_owned(),
+            Ok(place) => format!("its earlier content was kept as {}", shown_path(place)),
+            Err(error) => format!("NOT put back: {}", os_error_text(error)),
+        };
+        format!("\n  {}: {outcome}", shown_path(path))
+    };
+    let leftover = |Written { path, obstacle, copies }: &Written| {
         let copies = Vec::from_iter(copies.iter().map(|copy| shown_path(copy))).join(", ");
         let kept =
             if copies.is_empty() { copies } else { format!("; its earlier content was kept as {copies}") };
         Some(format!("\n  {}: {}{kept}", shown_path(path), obstacle.as_ref()?))
     };
-    let lines: String = written.iter().filter_map(line).collect();
-    (!lines.is_empty())
-        .then(|| format!("warning: the tools have written these files, which were NOT put back:{lines}"))
+    let sections: [(&str, String); 2] = [
+        (
+            "These files were removed or changed after a rehearsal had read them:",
+            rescued.iter().map(rescue).collect(),
+        ),
+        (
+            "warning: the tools have written these files, which were NOT put back:",
+            written.iter().filter_map(leftover).collect(),
+        ),
+    ];
+    for (heading, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
+        ui::report(&format!("{heading}{lines}"));
+    }
 }
 
 fn shown_path(path: &Path) -> String {
@@ -201,7 +181,9 @@ fn row(change @ Change { action, subject, detail }: &Change, servers: &[usize]) 
     };
     let mut fields = vec![("action", json!(name)), ("servers", json!(servers))];
     fields.extend(match subject {
-        Subject::User(name, user_type) => vec![("user", user_json(name, *user_type))],
+        Subject::User(name, user_type) => {
+            vec![("user", json!({ "type": user_type.to_string(), "name": name }))]
+        }
         Subject::Certificate(label, id, _) => {
             vec![("certificate", json!({ "label": label, "id": HEXLOWER.encode(id) }))]
         }
@@ -212,8 +194,4 @@ fn row(change @ Change { action, subject, detail }: &Change, servers: &[usize]) 
     fields.extend((!detail.is_empty()).then(|| (field, json!(detail))));
     fields.extend(is_permanent(change).then_some(("permanent", json!(true))));
     Value::from_iter(fields)
-}
-
-fn user_json(name: &str, user_type: UserType) -> Value {
-    json!({ "type": user_type.to_string(), "name": name })
 }

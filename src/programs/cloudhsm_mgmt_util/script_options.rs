@@ -83,18 +83,18 @@ impl ScriptOptions {
     /// Returns the directives of all parts, or of standard input if there is no part.
     pub(super) fn previews(&self) -> Vec<Preview> {
         if self.is_empty() {
-            return Vec::from_iter(Preview::of_standard_input());
+            return vec![Preview::of_standard_input()];
         }
         let mut command_lines = 0;
         let preview = |part: &Part| match part {
             Part::Commands(commands) => {
                 let preview = Preview::of_lines("-c", text_of(commands).as_bytes(), command_lines);
                 command_lines += count_lines(commands);
-                Some(preview)
+                preview
             }
             Part::File(path) => Preview::of_path(path),
         };
-        self.0.iter().filter_map(preview).collect()
+        self.0.iter().map(preview).collect()
     }
 
     /// Opens the parts that can be read without waiting, and leaves out the others.

@@ -14,7 +14,7 @@ use super::error::HsmdError;
 use super::output::report;
 use crate::executable;
 use crate::hsms::dev::TypeArguments;
-use crate::hsms::rehearsal::{Rehearsal, RehearsalError, describe_leftovers};
+use crate::hsms::rehearsal::{Rehearsal, RehearsalError, report_files};
 use crate::hsms::{ClusterPlan, Storage};
 use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
@@ -167,12 +167,10 @@ fn rehearse_program(
     undo::begin(rehearsal.directory())?;
     let exit_code = run_program(&mut supervisor, program, &mut child);
     // The files come first, because printing blocks if nobody reads.
-    let written = undo::end(rehearsal.directory()).map_err(RehearsalError::Journal)?;
-    let files = written.iter().map(|file| file.path.clone()).chain(installed::files(rehearsal.directory()));
-    report(&rehearsal.report(files.collect()).text());
-    if let Some(warning) = describe_leftovers(&written) {
-        report(&warning);
-    }
+    let files = undo::end(rehearsal.directory()).map_err(RehearsalError::Journal)?;
+    let written = files.written.iter().map(|file| file.path.clone());
+    report(&rehearsal.report(written.chain(installed::files(rehearsal.directory())).collect()).text());
+    report_files(&files);
     exit_code
 }
 

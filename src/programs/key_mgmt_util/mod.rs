@@ -252,7 +252,7 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
         carry_over: ui::CarryOver::default(),
         completion,
         handover: None,
-        refusal: runner.refuse_unrehearsed(Tool::Kmu, || Vec::from_iter(source.preview())),
+        refusal: runner.look_ahead(Tool::Kmu, || Vec::from_iter(source.preview())),
     };
 
     // This runs when a session has started. If it returns an exit code, the session reads no commands.
@@ -292,8 +292,8 @@ impl Source {
 
     fn preview(&self) -> Option<Preview> {
         match self {
-            Self::Stdin => Preview::of_standard_input(),
-            Self::File(path) => Preview::of_path(path),
+            Self::Stdin => Some(Preview::of_standard_input()),
+            Self::File(path) => Some(Preview::of_path(path)),
             Self::Single(_) => None,
         }
     }

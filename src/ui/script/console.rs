@@ -35,9 +35,6 @@ impl<R: Read, W: Write> ConsoleInput for Script<R, W> {
             InputKind::Choice { is_answer, is_leftover } => self.read_choice(prompt, is_answer, is_leftover),
             InputKind::Password => self.read_unechoed(prompt).map(Some),
             InputKind::Unrun => Ok(Some(self.next_unrun_line().map_or(Input::Ended, Input::Given))),
-            InputKind::Opening(is_wanted) => {
-                self.opening_directive(is_wanted).map_or(Ok(Some(Input::Ended)), Err)
-            }
             InputKind::NextSession => self.next_session_directive().map_or(Ok(Some(Input::Ended)), Err),
         };
         self.is_prompt_open &= read.is_err();

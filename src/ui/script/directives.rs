@@ -60,24 +60,6 @@ impl<R: Read, W: Write> Script<R, W> {
         !(line.trim().is_empty() || starts_with_hash(line) || (self.is_answer)(line) || is_ending)
     }
 
-    /// Skips comments, and returns the next line if it is a wanted directive. Any other line is put back.
-    pub(super) fn opening_directive(&mut self, is_wanted: fn(&str) -> bool) -> Option<DirectiveLine> {
-        while self.pushed_back.is_none() && !self.would_wait() {
-            match self.next(Waiting::Allowed) {
-                RawLine::Line(text) if is_wanted(&text) => {
-                    return Some(DirectiveLine {
-                        text,
-                        place: self.place_of(self.line_number),
-                        below: Below::Other,
-                    });
-                }
-                RawLine::Line(line) if starts_with_hash(&line) && !is_directive(&line) => {}
-                read => self.pushed_back = Some(read),
-            }
-        }
-        None
-    }
-
     /// Returns the next of the directives that begin another session below `quit`.
     pub(super) fn next_session_directive(&mut self) -> Option<DirectiveLine> {
         if self.directives.found.is_empty() && self.echoed_by == EchoedBy::Console {

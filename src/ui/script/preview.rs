@@ -1,5 +1,5 @@
-//! Finds the directives of a script before the script runs, and without consuming it. A pipe cannot be read ahead, so
-//! it seems to have none.
+//! Finds the directives of a script before the script runs. Nothing is consumed, because a tool that fails to start
+//! leaves its standard input to the next program.
 
 use std::fs::File;
 use std::io::{self, Read, Seek};
@@ -9,56 +9,88 @@ use std::path::Path;
 
 use super::input::Waiting;
 use super::{EchoedBy, Script};
-use crate::ui::line::{RawLine, is_directive};
+use crate::ui::line::{RawLine, is_directive, starts_with_hash};
 use crate::ui::sanitize::shown_path;
 
-/// The directives of one source of a script.
+/// The directives of one source of a script. A source that cannot be read ahead seems to have none.
+#[derive(Default)]
 pub(crate) struct Preview {
     /// The source's name in reports.
     pub(crate) name: String,
     /// The lines that begin with `#!`, each with its number.
     pub(crate) directives: Vec<(usize, String)>,
+    /// The number of the first line that is no directive, no comment and not blank.
+    first_command: Option<usize>,
 }
 
 impl Preview {
     /// Reads the script at a path. `-` stands for standard input, unless a file has that name.
-    pub(crate) fn of_path(path: &Path) -> Option<Self> {
+    pub(crate) fn of_path(path: &Path) -> Self {
         // Opening a named pipe would wait for a writer.
         if path.is_file() {
-            return Self::of_file(&shown_path(path), File::open(path).ok()?);
+            return File::open(path)
+                .and_then(|file| Self::of_file(&shown_path(path), file))
+                .unwrap_or_default();
         }
-        if path == "-" { Self::of_standard_input() } else { None }
+        if path == "-" { Self::of_standard_input() } else { Self::default() }
     }
 
-    pub(crate) fn of_standard_input() -> Option<Self> {
-        Self::of_file("stdin", io::stdin().as_fd().try_clone_to_owned().ok()?.into())
+    pub(crate) fn of_standard_input() -> Self {
+        let read = |input: File| {
+            if input.metadata()?.is_file() {
+                return Self::of_file("stdin", input);
+            }
+            // What has arrived in a pipe depends on timing, so no real run may depend on it.
+            #[cfg(target_os = "linux")]
+            if files::rehearsal::is_active() {
+                return Ok(Self::of_lines("stdin", duplicate_pipe(&input)?, 0));
+            }
+            Ok(Self::default())
+        };
+        io::stdin().as_fd().try_clone_to_owned().map(File::from).and_then(read).unwrap_or_default()
     }
 
     /// Reads any lines, and numbers them from `lines_before + 1`.
     pub(crate) fn of_lines(name: &str, lines: impl Read, lines_before: usize) -> Self {
         let mut script = Script::new(lines, io::sink(), str::to_owned, EchoedBy::Console);
         script.line_number = lines_before;
-        let mut directives = Vec::new();
+        let mut preview = Self { name: name.to_owned(), ..Self::default() };
         loop {
-            match script.next(Waiting::Allowed) {
-                RawLine::Line(line) if is_directive(&line) => directives.push((script.line_number, line)),
+            let read = script.next(Waiting::Allowed);
+            let line = match &read {
+                RawLine::Line(line) => line.as_str(),
                 // The malformed part may be a remark after the directive.
-                RawLine::Rejected(line, _) if is_directive(&line) => {
-                    directives.push((script.line_number, line.as_str().to_owned()));
-                }
-                RawLine::Line(_) | RawLine::Rejected(..) => {}
-                RawLine::End => return Self { name: name.to_owned(), directives },
+                RawLine::Rejected(line, _) => line.as_str(),
+                RawLine::End => return preview,
+            };
+            if is_directive(line) {
+                preview.directives.push((script.line_number, line.to_owned()));
+            } else if !starts_with_hash(line) && !line.trim().is_empty() {
+                preview.first_command.get_or_insert(script.line_number);
             }
         }
     }
 
-    fn of_file(name: &str, mut file: File) -> Option<Self> {
-        if !file.metadata().ok()?.is_file() {
-            return None;
-        }
-        let rest = Unconsumed { offset: file.stream_position().ok()?, file };
-        Some(Self::of_lines(name, rest.take(files::limit::SCRIPT), 0))
+    /// Returns the directives above the first command.
+    pub(crate) fn opening_directives(&self) -> impl Iterator<Item = &str> {
+        let is_opening =
+            |(number, _): &&(usize, String)| self.first_command.is_none_or(|first| *number < first);
+        self.directives.iter().take_while(is_opening).map(|(_, line)| line.as_str())
     }
+
+    fn of_file(name: &str, mut file: File) -> io::Result<Self> {
+        let rest = Unconsumed { offset: file.stream_position()?, file };
+        Ok(Self::of_lines(name, rest.take(files::limit::SCRIPT), 0))
+    }
+}
+
+/// Returns a second pipe with the data that has arrived in a pipe so far. The data stays in the first pipe, too.
+#[cfg(target_os = "linux")]
+fn duplicate_pipe(pipe: &File) -> io::Result<io::PipeReader> {
+    use rustix::pipe::{PIPE_BUF, SpliceFlags, tee};
+    let (reader, writer) = io::pipe()?;
+    tee(pipe, writer, 16 * PIPE_BUF, SpliceFlags::NONBLOCK)?;
+    Ok(reader)
 }
 
 /// Reads a file without moving its position, which this descriptor may share with the script's own.

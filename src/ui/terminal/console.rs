@@ -40,7 +40,7 @@ impl ConsoleInput for Terminal {
                 self.hold_paste();
                 Reply::Input(self.with_prompt_modes(|terminal| terminal.read_answer(prompt, Echo::Nothing)))
             }
-            InputKind::Opening(_) | InputKind::NextSession | InputKind::Unrun => Reply::Input(Input::Ended),
+            InputKind::NextSession | InputKind::Unrun => Reply::Input(Input::Ended),
         }
     }
 

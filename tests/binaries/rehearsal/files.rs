@@ -2,10 +2,13 @@
 
 use std::fs;
 
+use rustix::fs::{XattrFlags, getxattr, setxattr};
 use testutils::cluster::Cluster;
 use testutils::cover::OPT;
 use testutils::needs_cover;
 use testutils::process::Process;
+
+use crate::user_files::numbered_copies::{ACL, DEFAULT_ACL, acl_with_mask};
 
 use super::{EXEC, command, feed, files_beside, write_script};
 
@@ -63,6 +66,32 @@ fn the_same_content_through_two_names_of_a_file_is_undone() {
     let log = feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0).stderr;
 
     assert_eq!(files_beside(&cluster), before, "{log}");
+}
+
+#[test]
+fn a_file_that_is_put_back_has_its_own_acl_and_extended_attributes() {
+    let cluster = with_files();
+    let steps = "kmu unWrapKey -f read -w old; kmu unWrapKey -f shared -w old; rm read shared
+        kmu exSymKey -k 6 -w old -out notes";
+    write_script(&cluster, &format!("{ROTATE}{steps}"));
+    feed(&cluster, "cp -p first.wrapped read; cp -p first.wrapped shared", "").with_code(0);
+    let names = ["first.wrapped", "notes", "read", "shared"];
+    let path = |name| cluster.path("..").join(name);
+    let settings = [("shared", ACL, acl_with_mask(4)), (".", DEFAULT_ACL, acl_with_mask(6))];
+    for (name, attribute, value) in settings.into_iter().chain(names.map(|it| (it, "user.note", it.into()))) {
+        // Not every file system has both kinds.
+        let _ = setxattr(path(name), attribute, &value, XattrFlags::empty());
+    }
+    let read = |name, attribute| {
+        let mut value = [0; 64];
+        getxattr(path(name), attribute, &mut value).map(|length| value[..length].to_vec())
+    };
+    let state = || (files_beside(&cluster), names.map(|name| [read(name, ACL), read(name, "user.note")]));
+    let before = state();
+
+    feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0);
+
+    assert_eq!(state(), before);
 }
 
 #[test]
@@ -167,16 +196,16 @@ fn the_earlier_content_outlasts_a_kill_and_later_rehearsals() {
 }
 
 #[test]
-fn a_tool_that_outlives_the_rehearsal_writes_nothing() {
+fn a_tool_that_outlives_the_rehearsal_names_that_cause_and_writes_nothing() {
     let cluster = with_files();
-    let late =
-        r#"(while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; hsmd cluster bundle cluster late) &"#;
+    let late = r#"(while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; hsmd cluster bundle cluster late
+        kmu findKey; cloudhsm_mgmt_util cluster -c listUsers; cloudhsm-cli user list) &"#;
     write_script(&cluster, late);
     let before = files_beside(&cluster);
 
     let log = feed(&cluster, &format!("{EXEC} sh script"), "").with_code(0).stderr;
 
-    assert!(log.contains("has ended"), "{log}");
+    assert!(log.matches("that rehearsal has ended").count() == 4 && !log.contains("hsmd start"), "{log}");
     assert_eq!(files_beside(&cluster), before);
 }
 

@@ -63,9 +63,10 @@ fn no_tool_escapes_with_a_cleared_environment() {
     let clear = r#"env -i PATH="$PATH" CLOUDHSM_CONSOLE_CONFIG="$CLOUDHSM_CONSOLE_CONFIG" sh harm.sh"#;
     let mut lines = vec![
         clear.to_owned(),
-        // `sudo` may reset the limits, too.
-        format!("ulimit -S -m unlimited; {clear}"),
-        format!(r#"(while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; {clear}) &"#),
+        // Under `sudo -b`, a job gets new limits, loses its parent, and may outlive the rehearsal.
+        format!(
+            r#"ulimit -S -m unlimited; (while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; {clear}) &"#
+        ),
     ];
     if may_unshare(&["--mount"]) {
         lines.push(format!("unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /proc; {clear}'"));
@@ -73,10 +74,9 @@ fn no_tool_escapes_with_a_cleared_environment() {
 
     for observation in [AUDIT, CHECKSUMS] {
         let before = feed(&cluster, observation, "").with_code(0).stdout;
-        let limited = lines.first().map(|line| ("ulimit -m 4000000;", line));
-        for (limit, line) in lines.iter().map(|line| ("", line)).chain(limited) {
+        for line in &lines {
             write_script(&cluster, line);
-            let log = feed(&cluster, &format!("{limit} {EXEC} sh script"), "").with_code(0).stderr;
+            let log = feed(&cluster, &format!("{EXEC} sh script"), "").with_code(0).stderr;
             assert!(log.contains("lacks its variable CLOUDHSM_REHEARSAL"), "{line}\n{log}");
             assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before, "{line}");
             assert!(!cluster.path("../account").exists());

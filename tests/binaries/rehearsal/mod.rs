@@ -2,6 +2,7 @@
 
 mod approvals;
 mod files;
+mod inputs;
 mod isolation;
 mod prediction;
 mod random;

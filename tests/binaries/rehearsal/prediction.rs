@@ -5,7 +5,7 @@ use testutils::process::{Process, hsmd, utf8};
 use testutils::random::{SeededRandom, seed};
 
 use super::random::replicating_cluster;
-use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed};
+use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed, write_script};
 use crate::daemon::clone::change_keys_on;
 
 /// Rehearses a script, runs it for real, and returns the rehearsal's standard error.
@@ -103,6 +103,7 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
     for (line, first_line) in [
         (format!("{CONSOLE} --rehearse {fault}"), ""),
         (format!("hsmd exec --rehearse cluster {fault} -- {CONSOLE}"), ""),
+        (format!("{CONSOLE} --rehearse << END\n\n#! server 1 is back\n{script}END"), ""),
         (format!("{CONSOLE} --rehearse --allow-unreachable"), "help\n#! server 1 is back\n"),
         (
             format!("cat > script; {CONSOLE} --rehearse < script"),
@@ -123,6 +124,38 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
 }
 
 #[test]
+fn a_rehearsed_program_leaves_the_input_that_the_real_one_leaves() {
+    let mut cluster = Cluster::populated(2);
+    let assert_same = |cluster: &Cluster, line: &str| {
+        write_script(cluster, &format!("{line} > /dev/null 2>&1; cat"));
+        let input = "#! server 0 is back\nlistUsers\n";
+        for shell in ["sh script < input", "sh -c 'cat input | { sleep 0.2; sh script; }'"] {
+            let left = |prefix| feed(cluster, &format!("cat > input; {prefix} {shell}"), input).stdout;
+            assert_eq!([left(EXEC), left("")], [input; 2], "{line}: {shell}");
+        }
+    };
+
+    assert_same(&cluster, "kmu findKey");
+    assert_same(&cluster, "key_mgmt_util cluster --rehearse singlecmd listUsers");
+    assert_same(&cluster, "cloudhsm-cli --config cluster user list");
+    assert_same(&cluster, "cloudhsm_mgmt_util cluster -c listUsers");
+    // A tool that does not start leaves its script to the next one.
+    cluster.stop(1);
+    assert_same(&cluster, "cloudhsm_mgmt_util cluster");
+}
+
+#[test]
+fn a_rehearsed_command_reads_its_data_from_standard_input() {
+    let cluster = Cluster::populated(1);
+    let steps = "kmu genECCKeyPair -i 2 -l signer; echo data > data
+        cat data | { sleep 0.2; kmu sign -k 8 -m 17 -f /dev/stdin -out signature; }
+        kmu verify -k 7 -m 17 -f data -s signature";
+    write_script(&cluster, steps);
+
+    feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0);
+}
+
+#[test]
 fn a_recording_can_bring_back_the_copy_of_a_stopped_member() {
     let mut cluster = Cluster::populated(2);
     cluster.stop(1);
@@ -140,7 +173,7 @@ fn a_recording_can_bring_back_the_copy_of_a_stopped_member() {
 }
 
 #[test]
-fn a_login_that_the_script_does_not_first_close_is_reported() {
+fn a_login_that_the_script_does_not_first_close_fails_it_as_in_the_real_run() {
     let cluster = Cluster::populated(2);
     let mut application = cluster.at_prompt();
     application.command("loginHSM CU bob password1");
@@ -156,14 +189,9 @@ fn a_login_that_the_script_does_not_first_close_is_reported() {
         // The real run must not reach a `closeSessions` below its failure, which would end the login too early.
         let console = format!("{CONSOLE} --on-error stop --on-refusal abort");
         let script = format!("{OFFICER}{lines}");
-        let log = feed(&cluster, &format!("{console} --rehearse"), &script).with_code(0).stderr;
-        assert_eq!(
-            log.contains("would FAIL now, because bob(CU) is logged in on servers 0,1"),
-            fails,
-            "{log}"
-        );
-        assert_eq!(log.contains("FAIL"), fails, "{log}");
-        feed(&cluster, &console, &script).with_code(fails.into());
+        feed(&cluster, &format!("{EXEC} {console}"), &script).with_code(fails.into());
+        let log = assert_predicted(&cluster, &console, &script);
+        assert_eq!(changes(&log).is_empty(), fails, "{log}");
     }
 }
 

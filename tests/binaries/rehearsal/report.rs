@@ -168,16 +168,24 @@ fn the_record_is_ok_only_if_the_exit_code_is_0() {
     };
     let result = |record: Value| json!([record["command"], record["ok"], record["outcome"]]);
 
-    let deletion = record(&cluster, "deleteUser CU bob\n", 0);
-    let login = json!({ "user": { "type": "CU", "name": "bob" }, "servers": [0, 1], "certain": true });
-    assert_eq!(
-        (&deletion["changes"][0]["permanent"], &deletion["blocking_logins"]),
-        (&json!(true), &json!([login]))
-    );
+    assert_eq!(result(record(&cluster, "deleteUser CU bob\nB\n", 1)), json!(["rehearsal", false, "failed"]));
+    let deletion = record(&cluster, "closeSessions CU bob\ndeleteUser CU bob\n", 0);
+    assert_eq!(deletion["changes"][0]["permanent"], json!(true));
     assert_eq!(result(deletion), json!(["rehearsal", true, "ok"]));
     assert_eq!(result(record(&cluster, "deleteUser CU nobody\n", 1)), json!(["rehearsal", false, "failed"]));
     cluster.stop(1);
     assert_eq!(result(record(&cluster, "", 3)), json!(["rehearsal", false, "unreached"]));
+}
+
+#[test]
+fn the_record_escapes_the_control_characters_of_a_label() {
+    let cluster = Cluster::populated(1);
+    cluster.generate_key("alice", "a\u{9b}b\u{202e}c");
+    let script = "loginHSM CU alice password1\nshareKey 7 bob 1\n";
+
+    let output = feed(&cluster, &format!("{CONSOLE} --rehearse --output json"), script).with_code(0).stdout;
+
+    assert!(output.lines().last().unwrap().contains(r#""a\u009bb\u202ec""#), "{output}");
 }
 
 #[test]

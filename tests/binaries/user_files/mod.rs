@@ -2,7 +2,7 @@
 
 mod comments;
 mod misspelled_config;
-mod numbered_copies;
+pub(crate) mod numbered_copies;
 mod output_files;
 mod recovery_example;
 mod stores_and_inputs;

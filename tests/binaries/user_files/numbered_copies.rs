@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::process::Command;
 
-use rustix::fs::{XattrFlags, setxattr};
+use rustix::fs::{XattrFlags, getxattr, setxattr};
 use rustix::io::Errno;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
@@ -47,23 +47,33 @@ fn a_copy_is_not_shared_with_another_group() {
     }
 }
 
-#[test]
-fn an_acl_gives_a_copy_no_further_readers() {
-    // This is the kernel's form of `user::rw-,group::---,mask::rw-,other::---`. After the version, each entry has a
-    // tag, the permissions and an unused ID.
-    let mut acl = vec![2, 0, 0, 0];
-    for (tag, permissions) in [(0x01, 6), (0x04, 0), (0x10, 6), (0x20, 0)] {
-        acl.extend([tag, 0, permissions, 0, 0, 0, 0, 0]);
-    }
+pub(crate) const ACL: &str = "system.posix_acl_access";
+pub(crate) const DEFAULT_ACL: &str = "system.posix_acl_default";
 
-    for (path, attribute) in [("sig", "system.posix_acl_access"), (".", "system.posix_acl_default")] {
+/// Returns the kernel's form of `user::rw-,group::---,mask::MASK,other::---`.
+pub(crate) fn acl_with_mask(mask: u8) -> Vec<u8> {
+    // After the version, each entry has a tag, the permissions and an unused ID.
+    let mut acl = vec![2, 0, 0, 0];
+    for (tag, permissions) in [(0x01, 6), (0x04, 0), (0x10, mask), (0x20, 0)] {
+        acl.extend([tag, 0, permissions, 0, 0xff, 0xff, 0xff, 0xff]);
+    }
+    acl
+}
+
+#[test]
+fn a_replaced_file_and_its_copy_have_the_old_acl_and_not_that_of_the_directory() {
+    let acl = acl_with_mask(6);
+    for (path, attribute, expected) in [("sig", ACL, Ok(acl.len())), (".", DEFAULT_ACL, Err(Errno::NODATA))] {
         let home = directory_with("sig", 0o660);
         match setxattr(home.path().join(path), attribute, &acl, XattrFlags::empty()) {
             // This file system has no ACLs.
             Err(Errno::NOTSUP) => return,
             result => result.unwrap(),
         }
-        assert_eq!(mode_of_copy(&mut console(&[]), home.path()), 0o600, "{attribute}");
+        assert_eq!(mode_of_copy(&mut console(&[]), home.path()), 0o660, "{attribute}");
+        for name in ["sig", "sig.bak"] {
+            assert_eq!(getxattr(home.path().join(name), ACL, &mut [0; 64]), expected, "{attribute} {name}");
+        }
     }
 }
 

@@ -22,12 +22,10 @@ use crate::{limit, os_error_text};
 /// The name of the journal in the rehearsal's directory.
 pub(super) const JOURNAL: &str = "journal";
 
-/// The file in the rehearsal's directory to which a history is written before it is moved into the journal.
-const NEXT_HISTORY: &str = "next-history";
+/// The file in the rehearsal's directory to which a record is written before it is moved into place.
+const DRAFT: &str = "draft";
 
-const ENDED: &str = "the rehearsal that has started this program has ended, or belongs to another user";
-
-const OTHER_USER: &str = "the rehearsal could not undo this write, because it runs as another user; \
+const OTHER_USER: &str = "the rehearsal could not put this file back, because it runs as another user; \
     start `hsmd exec --rehearse` as the user of this program, for example under sudo";
 
 /// What the tools have done at one path, oldest first.
@@ -181,16 +179,23 @@ impl Journal {
         let Some(rehearsal) = super::inherited().filter(|_| super::entered().is_none()) else {
             return Ok(None);
         };
-        if canonical(path).starts_with(rehearsal) {
-            return Ok(None);
-        }
-        let journal = Self::lock(rehearsal).map_err(|_| io::Error::other(ENDED))?;
+        (!canonical(path).starts_with(rehearsal)).then(|| Self::open(rehearsal)).transpose()
+    }
+
+    /// Like [`lock`](Self::lock), for a tool. Fails unless the rehearsal can put back the files of the tool's user.
+    pub(super) fn open(rehearsal: &Path) -> io::Result<Self> {
+        let journal = Self::lock(rehearsal).map_err(|_| io::Error::other(super::ENDED))?;
         let owner = Uid::from_raw(fs::metadata(&journal.path)?.uid());
-        if owner.is_root() || owner == geteuid() {
-            Ok(Some(journal))
-        } else {
-            Err(io::Error::other(OTHER_USER))
-        }
+        if owner.is_root() || owner == geteuid() { Ok(journal) } else { Err(io::Error::other(OTHER_USER)) }
+    }
+
+    /// Returns whether a file has the content that a tool has written to it.
+    pub(super) fn has_written(&self, path: &Path) -> io::Result<bool> {
+        Ok(is_as_written(path, &self.steps(path)?))
+    }
+
+    pub(super) fn draft(&self) -> PathBuf {
+        self.path.with_file_name(DRAFT)
     }
 
     fn add(&self, path: &Path, step: Step) -> io::Result<()> {
@@ -204,10 +209,9 @@ impl Journal {
     }
 
     fn save(&self, path: &Path, steps: Vec<Step>) -> io::Result<()> {
-        let next = self.path.with_file_name(NEXT_HISTORY);
-        fs::write(&next, serde_json::to_vec(&History { path: path.into(), steps })?)?;
+        fs::write(self.draft(), serde_json::to_vec(&History { path: path.into(), steps })?)?;
         // Loses nothing: the new history has all that the old one had.
-        fs::rename(next, self.file_for(path))
+        fs::rename(self.draft(), self.file_for(path))
     }
 
     fn file_for(&self, path: &Path) -> PathBuf {
@@ -244,6 +248,12 @@ impl State {
     pub(super) fn of(path: &Path) -> io::Result<Self> {
         Ok(Self { digest: digest(&content_of(path)?), modified: fs::metadata(path)?.modified()? })
     }
+}
+
+/// Returns whether a file is as the last of its steps has left it.
+pub(super) fn is_as_written(path: &Path, steps: &[Step]) -> bool {
+    matches!(steps.last(), Some(Step::File { written, .. })
+        if path.is_file() && State::of(path).is_ok_and(|now| written.have_left(now)))
 }
 
 /// Reads exactly this file. The crate's usual readers might take a stand-in, and would log an access of the command.

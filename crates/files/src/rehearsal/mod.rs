@@ -5,22 +5,24 @@
 //! connection to an original's address or control socket goes to the copy instead, and no other connection is made. So
 //! every tool and library behaves as it would in the real run.
 
-mod descent;
+pub mod inputs;
 pub mod installed;
 pub mod journal;
+mod mark;
 pub mod undo;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{self, Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::SystemTime;
 use std::{env, fs, io};
 
 use serde::{Deserialize, Serialize};
 
 use crate::access_log::canonical;
 use crate::{layout, limit};
-pub use descent::mark_descendants;
+pub use mark::mark_descendants;
 
 /// The environment variable that gives child processes the rehearsal's directory.
 pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
@@ -29,6 +31,9 @@ pub const VARIABLE: &str = "CLOUDHSM_REHEARSAL";
 const ROUTES: &str = "routes.json";
 
 const REFUSAL: &str = "a rehearsal changes no lasting cluster; do this outside `--rehearse`";
+
+const ENDED: &str = "refused, because this program was started within `hsmd exec --rehearse`, and that rehearsal has \
+    ended or belongs to another user; use a shell that the rehearsal has not started";
 
 const ESCAPED: &str = "refused, because this program runs within `hsmd exec --rehearse`, but lacks its variable \
     CLOUDHSM_REHEARSAL; pass that variable on, as in `env -i CLOUDHSM_REHEARSAL=\"$CLOUDHSM_REHEARSAL\" PROGRAM`, \
@@ -75,13 +80,23 @@ pub fn is_active() -> bool {
     directory().is_some()
 }
 
-/// Fails if this program runs within a rehearsal, but has lost [`VARIABLE`], and so would act for real.
+/// Fails if this program descends from a rehearsal, but cannot take part in it: the program has lost [`VARIABLE`], or
+/// has outlived the rehearsal.
 ///
 /// # Errors
 ///
-/// The error names the variable.
+/// The error names the cause.
 pub fn refuse_escaped() -> io::Result<()> {
-    if !is_active() && descent::is_marked() { Err(io::Error::other(ESCAPED)) } else { Ok(()) }
+    match directory() {
+        Some(rehearsal) => start_of(rehearsal).map(drop),
+        None if mark::is_marked() => Err(io::Error::other(ESCAPED)),
+        None => Ok(()),
+    }
+}
+
+/// Returns when the rehearsal in this directory has begun, by the clock of the file system.
+fn start_of(rehearsal: &Path) -> io::Result<SystemTime> {
+    fs::metadata(rehearsal.join(ROUTES)).map_err(|_| io::Error::other(ENDED))?.modified()
 }
 
 /// Returns the routes, or `None` outside a rehearsal. If the rehearsal has ended, there are none, so that a process
@@ -128,7 +143,7 @@ pub fn refuse_file_of_lasting(file: &Path) -> io::Result<()> {
     let directory = crate::parent_directory(file);
     let has_hsm =
         || layout::present_hsm_directories(directory).iter().any(|hsm| hsm.join(layout::SETTINGS).exists());
-    if (is_active() || descent::is_marked()) && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
+    if (is_active() || mark::is_marked()) && has_hsm() { refuse_lasting(directory) } else { Ok(()) }
 }
 
 /// Returns the files that this program's commands would have written, if it had not begun a rehearsal.

@@ -1,4 +1,5 @@
-//! Takes back what the [`journal`](super::journal) has recorded, when `hsmd exec --rehearse` ends.
+//! Takes back what the [`journal`](super::journal) has recorded, and restores the [`inputs`](super::inputs), when
+//! `hsmd exec --rehearse` ends.
 //!
 //! A file is put back or removed only while it is as the tools have left it. Otherwise the script or a real run has
 //! changed it, and both the file and its earlier content are left.
@@ -8,12 +9,22 @@ use std::{fs, io};
 
 use zeroize::Zeroizing;
 
-use super::journal::{Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest};
+use super::inputs::{INPUTS, Input, Rescued};
+use super::journal::{
+    Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest, is_as_written,
+};
 use crate::access_log::canonical;
 use crate::{os_error_text, replace};
 
 /// The name of the journal once its rehearsal has ended.
 const CLOSED_JOURNAL: &str = "closed-journal";
+
+/// What has become of the files of a rehearsal. Both lists are ordered by their paths.
+#[expect(missing_docs, reason = "the types say it")]
+pub struct Files {
+    pub written: Vec<Written>,
+    pub rescued: Vec<Rescued>,
+}
 
 /// A file or directory that the tools have written.
 pub struct Written {
@@ -41,54 +52,64 @@ pub enum Obstacle {
     System(#[from] io::Error),
 }
 
-/// Lets the child processes of the rehearsal in this directory write files.
+/// Lets the child processes of the rehearsal in this directory read and write files.
 ///
 /// # Errors
 ///
 /// Fails if the journal cannot be created.
 pub fn begin(rehearsal: &Path) -> io::Result<()> {
+    fs::create_dir(rehearsal.join(INPUTS))?;
     fs::create_dir(rehearsal.join(JOURNAL))
 }
 
-/// Undoes all writes, and returns their paths in order. A tool that still runs can write no file afterwards.
+/// Undoes all writes, and restores all inputs. A tool that still runs can write no file afterwards.
 ///
 /// # Errors
 ///
 /// Fails if the journal is gone, for example because the script has emptied `TMPDIR`.
-pub fn end(rehearsal: &Path) -> io::Result<Vec<Written>> {
+pub fn end(rehearsal: &Path) -> io::Result<Files> {
     let _journal = Journal::lock(rehearsal)?;
     let closed = rehearsal.join(CLOSED_JOURNAL);
     // Loses nothing: nothing else has the new name.
     fs::rename(rehearsal.join(JOURNAL), &closed)?;
 
+    // The tools may have replaced an input. If that file is gone, it comes back first, so that nothing is left to undo.
+    // Otherwise the undoing comes first, so that the input is found unchanged.
+    let (gone, present): (Vec<_>, Vec<_>) = Input::all(rehearsal).into_iter().partition(Input::is_gone);
+    let mut rescued = Vec::from_iter(gone.iter().filter_map(Input::restore));
+    let written = histories(&closed).map(undo_all);
+    rescued.extend(present.iter().filter_map(Input::restore));
+    rescued.sort_by(|one, other| one.path.cmp(&other.path));
+    Ok(Files { written: written?, rescued })
+}
+
+/// Returns what a killed rehearsal has left behind. Nothing is undone, because somebody may rely on the files by now.
+/// So an input that is gone comes back only under a hidden name.
+#[must_use]
+pub fn left_by_killed(rehearsal: &Path) -> Files {
+    let histories = [JOURNAL, CLOSED_JOURNAL].into_iter().flat_map(|name| histories(&rehearsal.join(name)));
+    let left = |History { path, steps }| {
+        let path = PathBuf::from(path);
+        let copies = Vec::from_iter(copies_of(&steps).filter(|copy| copy.exists()));
+        let is_left = is_as_written(&path, &steps) || !copies.is_empty();
+        is_left.then_some(Written { path, obstacle: Some(Obstacle::Killed), copies })
+    };
+    Files {
+        written: histories.flatten().filter_map(left).collect(),
+        rescued: Input::all(rehearsal).iter().filter_map(Input::save_beside).collect(),
+    }
+}
+
+fn undo_all(mut histories: Vec<History>) -> Vec<Written> {
     // One path may have to wait for another: a directory for its files, or a hard link for a later write to its twin.
-    let mut histories = histories(&closed)?;
     let remaining = |histories: &[History]| histories.iter().map(|it| it.steps.len()).sum::<usize>();
     loop {
         let before = remaining(&histories);
         let written = Vec::from_iter(histories.iter_mut().map(undo));
         if remaining(&histories) == before {
-            return Ok(written);
+            return written;
         }
     }
-}
-
-/// Returns what a killed rehearsal has left behind. Nothing is undone, because somebody may rely on the files by now.
-#[must_use]
-pub fn left_by_killed(rehearsal: &Path) -> Vec<Written> {
-    let histories = [JOURNAL, CLOSED_JOURNAL].into_iter().flat_map(|name| histories(&rehearsal.join(name)));
-    let left = |History { path, steps }| {
-        let path = PathBuf::from(path);
-        let copies = Vec::from_iter(copies_of(&steps).filter(|copy| copy.exists()));
-        let is_as_written = matches!(steps.last(), Some(Step::File { written, .. })
-            if path.is_file() && State::of(&path).is_ok_and(|now| written.have_left(now)));
-        (is_as_written || !copies.is_empty()).then_some(Written {
-            path,
-            obstacle: Some(Obstacle::Killed),
-            copies,
-        })
-    };
-    histories.flatten().filter_map(left).collect()
 }
 
 /// Returns the histories of a journal, ordered by their paths.

@@ -169,7 +169,7 @@ impl RunningHsm {
     pub async fn start_copy(
         directory: &Path,
         listen: SocketAddr,
-        logins: Option<&[UserId]>,
+        logins: &[UserId],
     ) -> Result<Self, RunError> {
         let mut opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
         opened.hsm.set_original_logins(logins);

@@ -28,7 +28,7 @@ pub(in crate::programs::cloudhsm_mgmt_util) fn refusal(
     options: SessionArguments,
     runner: &Runner,
 ) -> Option<u8> {
-    if let Some(code) = runner.refuse_unrehearsed(Tool::Cmu, || script.previews()) {
+    if let Some(code) = runner.look_ahead(Tool::Cmu, || script.previews()) {
         return Some(code);
     }
     if options.on_error != Some(OnError::Stop) || !runner.clusters.kind.lifetime.outlives_run() {

@@ -52,7 +52,7 @@ const MAX_OBJECT: u64 = 64 * 1024;
 impl Action for InsertMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         session.result.record_origin(Origin::Input);
-        let Ok(object) = files::read_or_pipe(&self.file, MAX_OBJECT).map(MaskedObject) else {
+        let Ok(object) = files::read(&self.file, MAX_OBJECT).map(MaskedObject) else {
             let name = self.file.display();
             return Err(Stop::Failed(format!("\n\tWARNING: Failed to read from the file \"{name}\".\n")));
         };

@@ -310,7 +310,7 @@ impl<S: Stage> ConsoleInput for &RefCell<Player<S>> {
                 Input::Ended if player.played_as == PlayedAs::Person => Input::Interrupted,
                 input => input,
             },
-            InputKind::Opening(_) | InputKind::NextSession | InputKind::Unrun => Input::Ended,
+            InputKind::NextSession | InputKind::Unrun => Input::Ended,
         })
     }
 
