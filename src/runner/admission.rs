@@ -53,7 +53,7 @@ impl Runner {
     /// and returns the exit code. No line may run then, not even those above the demand.
     pub(crate) fn look_ahead(&self, tool: Tool, script: impl FnOnce() -> Vec<Preview>) -> Option<u8> {
         if files::rehearsal::is_active() {
-            // The copy of a stopped member starts as down, and no tool would start without it.
+            // The copy of a stopped member starts as down, and no tool starts while a server is down.
             let first = script().into_iter().next().unwrap_or_default();
             let early = first.opening_directives().take_while(|line| Directive::may_precede_start(line));
             // Each directive runs again in its turn, and its error is reported then.

@@ -64,9 +64,13 @@ impl Attributes {
         // With another group or another ACL, the group bits would apply to other users. The group then gets no more
         // than everybody else, so 0660 becomes 0600, and 0664 becomes 0644.
         let has_same_readers = has_same_group && Self::of(path).is_ok_and(|new| new.acl == self.acl);
-        let allowed = if has_same_readers { !0 } else { !GROUP_BITS | (self.mode & OTHERS_BITS) << 3 };
+        let mut mode = self.mode;
+        if !has_same_readers {
+            let granted_to_others = (mode & OTHERS_BITS) << 3;
+            mode &= !GROUP_BITS | granted_to_others;
+        }
         // The mode comes last, because a change of owner clears some of its bits.
-        let _ = file.set_permissions(Permissions::from_mode(self.mode & allowed));
+        let _ = file.set_permissions(Permissions::from_mode(mode));
         Self::of(path).is_ok_and(|new| new == *self)
     }
 }

@@ -85,7 +85,8 @@ pub(crate) enum RehearsalError {
     Fault(String, InjectError),
     #[error(
         "--rehearse: no file was put back, because the list of written files cannot be read: {}\n\
-         The earlier content of a replaced file NAME is beside it, in .before-rehearsal.NAME",
+         The earlier content of a replaced file NAME is beside it, in .before-rehearsal.NAME. A file that the \
+         script has removed is gone, because its copy was in TMPDIR",
         os_error_text(.0)
     )]
     Journal(io::Error),

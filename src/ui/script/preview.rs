@@ -40,7 +40,8 @@ impl Preview {
             if input.metadata()?.is_file() {
                 return Self::of_file("stdin", input);
             }
-            // What has arrived in a pipe depends on timing, so no real run may depend on it.
+            // A pipe shows only the lines that have arrived so far. A real run does not look at them, so that its result
+            // is the same however fast they arrive.
             #[cfg(target_os = "linux")]
             if files::rehearsal::is_active() {
                 return Ok(Self::of_lines("stdin", duplicate_pipe(&input)?, 0));
@@ -87,9 +88,10 @@ impl Preview {
 /// Returns a second pipe with the data that has arrived in a pipe so far. The data stays in the first pipe, too.
 #[cfg(target_os = "linux")]
 fn duplicate_pipe(pipe: &File) -> io::Result<io::PipeReader> {
-    use rustix::pipe::{PIPE_BUF, SpliceFlags, tee};
+    use rustix::pipe::{SpliceFlags, tee};
+    const PIPE_CAPACITY: usize = 64 * 1024;
     let (reader, writer) = io::pipe()?;
-    tee(pipe, writer, 16 * PIPE_BUF, SpliceFlags::NONBLOCK)?;
+    tee(pipe, writer, PIPE_CAPACITY, SpliceFlags::NONBLOCK)?;
     Ok(reader)
 }
 

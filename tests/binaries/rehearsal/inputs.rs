@@ -47,20 +47,21 @@ fn a_removed_input_comes_back_so_that_the_real_run_can_follow() {
 #[test]
 fn an_input_of_any_tool_and_size_comes_back_with_its_directories() {
     let cluster = with_inputs();
-    let steps = "import key.pem
+    let steps = "import keys/key.pem; kmu getCaviumPrivKey -k imported -out keys/key.pem
         kmu sign -k imported -m 17 -f keys/new/large -out signature
         CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:password1 \
             cloudhsm-cli key import pem --path keys/new/public.pem --label public --key-type-class ec-public
         rm -r keys";
     write_script(&cluster, &format!("{IMPORT}\n{steps}"));
-    let setup = "mkdir -p keys/new; chmod 710 keys; openssl ec -in key.pem -pubout -out keys/new/public.pem
+    let setup = "mkdir -p keys/new; chmod 710 keys; cp key.pem keys; openssl ec -in key.pem -pubout -out keys/new/public.pem
         openssl rand -out keys/new/large 3000000";
-    let describe = "find keys -printf '%p %m\\n' | sort; cksum keys/new/*";
+    let describe = "find keys -printf '%p %m\\n' | sort; cksum keys/*.pem keys/new/*";
     let before = feed(&cluster, &format!("{setup}; {describe}"), "").with_code(0).stdout;
 
     let log = rehearse(&cluster);
 
     assert_eq!(feed(&cluster, describe, "").stdout, before, "{log}");
+    assert!(!log.contains("NOT put back"), "{log}");
 }
 
 #[test]
@@ -105,12 +106,13 @@ fn an_input_whose_directory_cannot_come_back_is_kept_in_the_temporary_directory(
 fn what_the_script_has_made_or_only_read_leaves_no_trace() {
     let cluster = with_inputs();
     let steps = "cp -p key.pem copy.pem; import copy.pem; shred -u copy.pem
+        cat key.pem > empty; import empty; : > empty; touch -r plain.time empty
         cat key.pem | import /dev/stdin
         import read-only/key.pem
         kmu unWrapKey -f first.wrapped -w kek; kmu wrapKey -k 6 -w kek -m 4 -out first.wrapped
         kmu wrapKey -k 6 -w kek -out plain; kmu unWrapKey -f plain -w kek";
     write_script(&cluster, &format!("{IMPORT}\n{steps}"));
-    feed(&cluster, "ln plain twin; mkdir read-only; cp key.pem read-only; chmod 555 read-only", "")
+    feed(&cluster, "touch -r plain plain.time empty; ln plain twin; mkdir read-only; cp key.pem read-only; chmod 555 read-only", "")
         .with_code(0);
     let before = files_beside(&cluster);
 

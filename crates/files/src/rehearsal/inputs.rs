@@ -5,20 +5,24 @@
 //! and comes back when the rehearsal ends. A file that the script has made itself is not kept.
 
 use std::ffi::OsString;
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, Metadata, OpenOptions};
 use std::io::{self, BufRead, BufReader};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
 use super::journal::{Journal, content_of, hidden_name};
 use crate::attributes::Attributes;
 use crate::replace::{SECRET_MODE, copy_beside};
-use crate::{os_error_text, scratch};
+use crate::{os_error_text, parent_directory, scratch};
 
-/// The directory of the copies, inside the rehearsal's. Beside each copy `NAME` lies its `Record`, in `NAME.json`.
+/// The directory of the copies, inside the rehearsal's.
 pub(super) const INPUTS: &str = "inputs";
+
+/// The extension of the file beside each copy that has the copy's [`Record`].
+const RECORD: &str = "json";
 
 const PRIVATE_DIRECTORY: u32 = 0o700;
 
@@ -45,23 +49,21 @@ struct Record {
     directories: Vec<Attributes>,
 }
 
-/// Under `hsmd exec --rehearse`, keeps a copy of a regular file that is older than the rehearsal.
+/// Under `hsmd exec --rehearse`, keeps a copy of a regular file whose content is older than the rehearsal.
 pub(crate) fn keep(named: &Path) -> io::Result<()> {
     let Some(rehearsal) = super::inherited() else { return Ok(()) };
     // A pipe, or an open file that has been removed, has no path.
     let Ok(path) = scratch::path_to_read(named).canonicalize() else { return Ok(()) };
     let metadata = fs::metadata(&path)?;
-    // `chmod` and `mv` leave a file's time of birth as it is. Some file systems do not record that time.
-    let is_earlier = metadata.created().or_else(|_| metadata.modified())? < super::start_of(rehearsal)?;
-    if !metadata.is_file() || !is_earlier || path.starts_with(rehearsal) {
+    if !metadata.is_file() || path.starts_with(rehearsal) || is_new(&metadata, super::start_of(rehearsal)?)? {
         return Ok(());
     }
 
     let journal = Journal::open(rehearsal)?;
     // A loop may move one file after another to the same path, so the inode names the copy.
     let copy = rehearsal.join(INPUTS).join(format!("{}-{}", metadata.dev(), metadata.ino()));
-    let record = copy.with_added_extension("json");
-    if record.exists() || journal.has_written(&path)? {
+    let record = copy.with_added_extension(RECORD);
+    if record.exists() {
         return Ok(());
     }
     let write = || {
@@ -83,11 +85,19 @@ pub(crate) fn keep(named: &Path) -> io::Result<()> {
     })
 }
 
+/// Returns whether a file was created or written since the `start` of the rehearsal.
+fn is_new(file: &Metadata, start: SystemTime) -> io::Result<bool> {
+    // Another machine's clock may have given an earlier file a time in the future.
+    let is_recent = |time: SystemTime| (start..=SystemTime::now()).contains(&time);
+    // `cp -p` gives a new file an old modification time. Not every file system records the creation, too.
+    Ok(is_recent(file.modified()?) || file.created().is_ok_and(is_recent))
+}
+
 impl Input {
     /// Returns the inputs of the rehearsal in this directory, ordered by their paths.
     pub(super) fn all(rehearsal: &Path) -> Vec<Self> {
         let read = |entry: fs::DirEntry| {
-            let file = Some(entry.path()).filter(|file| file.extension().is_some())?;
+            let file = Some(entry.path()).filter(|file| file.extension() == Some(RECORD.as_ref()))?;
             let record = serde_json::from_slice(&content_of(&file).ok()?).ok()?;
             Some(Self { copy: file.with_extension(""), record })
         };
@@ -106,9 +116,11 @@ impl Input {
         if !self.is_gone() {
             return self.save_beside();
         }
-        Some(self.write(
-            |path, number| if number.is_empty() { path.to_owned() } else { hidden_name(path, number) },
-        ))
+        // The first name to try is the input's own. The others serve if a file appears there meanwhile.
+        let name = |path: &Path, suffix: &str| {
+            if suffix.is_empty() { path.into() } else { hidden_name(path, suffix) }
+        };
+        Some(self.write(name))
     }
 
     /// Writes the input to a hidden file beside its path, unless that path still has the input's content.
@@ -144,7 +156,7 @@ impl Input {
     /// Moves the private copy out of the rehearsal's directory, which is about to be removed, into `TMPDIR`. This is
     /// for an input whose own directory cannot be written, and works even on a full disk.
     fn move_out(&self) -> io::Result<PathBuf> {
-        let rehearsal = self.copy.ancestors().nth(2).unwrap_or(&self.copy);
+        let rehearsal = parent_directory(parent_directory(&self.copy));
         let place = rehearsal.with_added_extension(self.copy.file_name().unwrap_or_default());
         // Loses nothing: the new name begins with the random name of the rehearsal's directory.
         fs::rename(&self.copy, &place).map(|()| place)

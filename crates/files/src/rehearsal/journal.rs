@@ -189,11 +189,6 @@ impl Journal {
         if owner.is_root() || owner == geteuid() { Ok(journal) } else { Err(io::Error::other(OTHER_USER)) }
     }
 
-    /// Returns whether a file has the content that a tool has written to it.
-    pub(super) fn has_written(&self, path: &Path) -> io::Result<bool> {
-        Ok(is_as_written(path, &self.steps(path)?))
-    }
-
     pub(super) fn draft(&self) -> PathBuf {
         self.path.with_file_name(DRAFT)
     }
@@ -248,12 +243,6 @@ impl State {
     pub(super) fn of(path: &Path) -> io::Result<Self> {
         Ok(Self { digest: digest(&content_of(path)?), modified: fs::metadata(path)?.modified()? })
     }
-}
-
-/// Returns whether a file is as the last of its steps has left it.
-pub(super) fn is_as_written(path: &Path, steps: &[Step]) -> bool {
-    matches!(steps.last(), Some(Step::File { written, .. })
-        if path.is_file() && State::of(path).is_ok_and(|now| written.have_left(now)))
 }
 
 /// Reads exactly this file. The crate's usual readers might take a stand-in, and would log an access of the command.

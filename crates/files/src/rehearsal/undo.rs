@@ -10,9 +10,7 @@ use std::{fs, io};
 use zeroize::Zeroizing;
 
 use super::inputs::{INPUTS, Input, Rescued};
-use super::journal::{
-    Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest, is_as_written,
-};
+use super::journal::{Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest};
 use crate::access_log::canonical;
 use crate::{os_error_text, replace};
 
@@ -73,8 +71,8 @@ pub fn end(rehearsal: &Path) -> io::Result<Files> {
     // Loses nothing: nothing else has the new name.
     fs::rename(rehearsal.join(JOURNAL), &closed)?;
 
-    // The tools may have replaced an input. If that file is gone, it comes back first, so that nothing is left to undo.
-    // Otherwise the undoing comes first, so that the input is found unchanged.
+    // A tool may have replaced an input after reading it. If the script has then removed the file, the input comes back
+    // first, and the undoing finds the file as it was. Otherwise the undoing itself puts the input back.
     let (gone, present): (Vec<_>, Vec<_>) = Input::all(rehearsal).into_iter().partition(Input::is_gone);
     let mut rescued = Vec::from_iter(gone.iter().filter_map(Input::restore));
     let written = histories(&closed).map(undo_all);
@@ -91,7 +89,9 @@ pub fn left_by_killed(rehearsal: &Path) -> Files {
     let left = |History { path, steps }| {
         let path = PathBuf::from(path);
         let copies = Vec::from_iter(copies_of(&steps).filter(|copy| copy.exists()));
-        let is_left = is_as_written(&path, &steps) || !copies.is_empty();
+        let is_as_written = matches!(steps.last(), Some(Step::File { written, .. })
+            if path.is_file() && State::of(&path).is_ok_and(|now| written.have_left(now)));
+        let is_left = is_as_written || !copies.is_empty();
         is_left.then_some(Written { path, obstacle: Some(Obstacle::Killed), copies })
     };
     Files {
@@ -162,8 +162,10 @@ fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Resu
         }
         None | Some(_) => return Err(Obstacle::Changed),
     }
+    // The script may have removed the copy, together with its directory.
+    let copy = earlier.and_then(|it| it.copy.as_ref()).filter(|copy| Path::new(copy).exists());
     // Loses nothing: the file has the content of this copy again.
-    Ok(earlier.and_then(|it| it.copy.as_ref()).map_or(Ok(()), fs::remove_file)?)
+    Ok(copy.map_or(Ok(()), fs::remove_file)?)
 }
 
 fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {

@@ -64,8 +64,8 @@ pub fn parse_time(text: &str) -> Result<u64, &'static str> {
 fn parse_age(text: &str) -> Option<Duration> {
     let parse_term = |term: &str| {
         let (count, unit) = UNITS.iter().find_map(|(name, unit)| Some((term.strip_suffix(*name)?, unit)))?;
-        unit.checked_mul(count.trim_start().parse::<u32>().ok()?.try_into().ok()?)
+        unit.checked_mul(count.trim().parse::<u32>().ok()?.try_into().ok()?)
     };
-    let terms = text.split_inclusive(char::is_alphabetic).map(parse_term);
+    let terms = text.trim().split_inclusive(char::is_alphabetic).map(parse_term);
     terms.reduce(|sum, term| sum?.checked_add(term?))?
 }
