@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -31,6 +31,10 @@ impl Connection {
     /// Sends bytes, or returns `None` if the service has closed the connection.
     pub(crate) fn send(&mut self, bytes: &[u8]) -> Option<()> {
         self.0.get_mut().write_all(bytes).ok()
+    }
+
+    pub(crate) fn close_sending_side(&self) {
+        self.0.get_ref().shutdown(Shutdown::Write).unwrap();
     }
 
     /// Reads the next response, or returns `None` if the service closes the connection.

@@ -9,9 +9,10 @@ use std::process::{Child, ChildStderr, Command, Output, Stdio};
 use tempfile::TempDir;
 use testutils::environment::clean_command;
 use testutils::needs;
+use testutils::privileges::may_unshare;
 use testutils::tools::skip_for_privilege;
 
-use crate::client::{get, round_trip};
+use crate::client::{Connection, get, round_trip};
 use crate::json::{JSON, request};
 
 /// A running service. Dropping it kills it.
@@ -19,14 +20,22 @@ struct Program {
     child: Child,
     log: BufReader<ChildStderr>,
     address: String,
+    /// The log up to the line with the address.
+    start_up: String,
 }
 
 impl Program {
     fn start(directory: &TempDir, arguments: &[&str]) -> Self {
-        let mut command = hsmd(&["service", "--listen", "127.0.0.1:0", "--log-format", "json", "--dir"]);
+        Self::start_as(hsmd(&[]), directory, arguments)
+    }
+
+    /// `command` runs `hsmd`, and has none of its arguments yet.
+    fn start_as(mut command: Command, directory: &TempDir, arguments: &[&str]) -> Self {
+        command.args(["service", "--listen", "127.0.0.1:0", "--log-format", "json", "--dir"]);
         command.arg(directory.path().join("account")).args(arguments);
         let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
         let mut log = BufReader::new(child.stderr.take().unwrap());
+        let mut start_up = String::new();
         let address = loop {
             let mut line = String::new();
             assert!(log.read_line(&mut line).unwrap() > 0, "it ended");
@@ -34,8 +43,9 @@ impl Program {
                 let line: serde_json::Value = serde_json::from_str(&line).unwrap();
                 break line["address"].as_str().unwrap().to_owned();
             }
+            start_up.push_str(&line);
         };
-        Self { child, log, address }
+        Self { child, log, address, start_up }
     }
 
     /// Stops the service, and returns the rest of its log.
@@ -144,6 +154,39 @@ fn another_user_needs_the_option_except_for_the_health_check() {
             round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}")).status,
             200
         );
+    }
+}
+
+#[test]
+fn a_client_that_closes_its_sending_side_gets_its_response() {
+    let directory = tempfile::tempdir().unwrap();
+    let program = Program::start(&directory, &[]);
+    for _ in 0..20 {
+        let mut connection = Connection::to(program.address.parse().unwrap());
+        connection.send(&request("DescribeClusters", "{}")).unwrap();
+        connection.close_sending_side();
+        assert_eq!(connection.response().unwrap().status, 200);
+        assert!(connection.is_closed());
+    }
+}
+
+#[test]
+fn the_overflow_user_of_a_namespace_does_not_claim_to_know_its_callers() {
+    if !may_unshare(&[]) {
+        return;
+    }
+    let overflow = fs::read_to_string("/proc/sys/kernel/overflowuid").unwrap();
+    for (user, policy) in [(overflow.trim(), "any caller is accepted"), ("1000", "only this user and root")] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut unshare = clean_command("unshare");
+        unshare.args(["--map-user", user, "--map-group", user, env!("CARGO_BIN_EXE_hsmd")]);
+        let program = Program::start_as(unshare, &directory, &[]);
+
+        assert_eq!(
+            round_trip(program.address.parse().unwrap(), &request("DescribeClusters", "{}")).status,
+            200
+        );
+        assert!(program.start_up.contains(policy), "{user}: {}", program.start_up);
     }
 }
 

@@ -92,6 +92,8 @@ async fn serve_connection(
     // If a request's line and headers overflow hyper's buffer, hyper refuses the request without an AWS exception. So
     // the buffer is larger than `MAX_HEAD`, which lets `route` report a moderate excess in AWS's format.
     http.timer(TokioTimer::new()).header_read_timeout(api.limits.head).max_buf_size(2 * MAX_HEAD);
+    // A client such as socat closes its sending side after the request, and then waits for the response.
+    http.half_close(true);
     let mut connection = pin!(http.serve_connection(TokioIo::new(tcp), service));
     tokio::select! {
         done = connection.as_mut() => return done,

@@ -5,6 +5,7 @@ mod authorization;
 pub mod caller;
 pub mod credentials;
 mod signature;
+mod socket_owner;
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::SystemTime;
