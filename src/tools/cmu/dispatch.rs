@@ -3,12 +3,13 @@
 //!
 //! In *global mode*, commands go to all servers. In *server mode*, they go to one server, and the prompt names it.
 
+use super::faulty_line::{Explanation, mask_stray_password, redact_passwords};
 use super::{COMMANDS, Command, Session};
-use crate::tools::advice::misplaced::{self, Prompt};
+use crate::tools::advice::misplaced;
 use crate::tools::grammar::{LookupError, split};
-use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
+use crate::tools::outcome::{CommandResult, Outcome};
 use crate::tools::{self, Bearing, Restrictions, state};
-use crate::ui::{Console, Input, redact_complete_line, redact_every_word};
+use crate::ui::{Console, Input};
 
 impl tools::Session for Session<'_> {
     fn console(&mut self) -> &mut dyn Console {
@@ -38,7 +39,7 @@ impl tools::Session for Session<'_> {
                 (command.name, run_and_log(self, command, arguments, line))
             }
             Err(unknown) => {
-                report_unknown_command(self, &unknown, word, line);
+                report_unknown_command(self, &unknown, line);
                 self.result.bearing = Bearing::of_unknown(line, &COMMANDS.meant(&unknown), true);
                 ("", Outcome::Failed)
             }
@@ -49,7 +50,7 @@ impl tools::Session for Session<'_> {
         }
 
         // With `--output json`, this prints the line's JSON record.
-        self.record(name, &mask_stray_password(self, line), outcome);
+        self.record(name, &mask_stray_password(self.console, line), outcome);
         self.result.finish(outcome)
     }
 
@@ -83,42 +84,18 @@ fn run_and_log(session: &mut Session<'_>, command: &Command, arguments: &str, li
 }
 
 /// Prints the error for a line's first word, and a hint if the line belongs to another mode or tool.
-fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, word: &str, line: &str) {
-    let mut masked = unknown.clone();
-    let (LookupError::Ambiguous { word: shown, .. } | LookupError::Nothing { word: shown, .. }) = &mut masked;
-    *shown = redact_passwords(&mask_stray_password(session, word));
-    session.console.print(&format!("{masked}\n"));
-    session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
+fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, line: &str) {
+    let mut explanation = Explanation::of_unknown_command(session.console, unknown, line, session.is_dev());
 
     // The line may have been pasted with the prompt of another mode, as in `server0>listUsers`. A hint then says how to
     // enter that mode, where the line editor would strip the prompt. Without the line editor, the line would fail in
     // that mode too, so the hint is left out.
     let has_line_editing = session.console.audience().screen.is_some();
-    let other_mode_hint =
-        if has_line_editing { misplaced::other_mode(line, &session.prompt()) } else { None };
-    if let Some(mut advice) = other_mode_hint
-        .or_else(|| misplaced::advice(word, Prompt::Console))
-        .or_else(|| misplaced::from_cli(line, Prompt::Console))
-        .or_else(|| misplaced::password_change(word, Prompt::Console, session.secret_word()))
-    {
-        // On a development cluster, whose HSMs run inside a program, a command of `key_mgmt_util` that generates a key
-        // can also run here, after `#! setup`.
-        if session.is_dev()
-            && let Some(setup) = misplaced::key_by_setup(word, session.secret_word())
-        {
-            advice = format!("{advice}\n{setup}");
-        }
-        let advice = session.with_dev_dir(advice, "key_mgmt_util");
-        session.console.hint(&advice);
+    if has_line_editing && let Some(hint) = misplaced::other_mode(line, &session.prompt()) {
+        explanation.hints = vec![hint];
     }
-}
-
-/// Returns `text`, which is all or part of the line that was just read. A script may have a password on a line where
-/// a command is expected. If the console suspects that of this line, this function returns stars instead.
-fn mask_stray_password(session: &Session<'_>, text: &str) -> String {
-    if session.console.status().is_masked { redact_every_word(text) } else { text.to_owned() }
-}
-
-fn redact_passwords(line: &str) -> String {
-    redact_complete_line(|line| COMMANDS.redact(line), line)
+    for hint in &mut explanation.hints {
+        *hint = session.with_dev_dir(hint.clone(), "key_mgmt_util");
+    }
+    session.reject(explanation);
 }

@@ -21,6 +21,7 @@
 mod advice;
 mod arguments;
 mod caution;
+mod check_line;
 mod command;
 mod commands;
 mod compare;
@@ -29,6 +30,7 @@ mod dispatch;
 mod failure;
 mod failure_summary;
 mod fan_out;
+mod faulty_line;
 mod json;
 mod permit;
 mod prompt;

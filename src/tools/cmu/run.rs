@@ -6,10 +6,10 @@
 use std::borrow::Cow;
 
 use super::advice::{for_limited_server, missing_type, show_advice};
-use super::arguments::USER_TYPE;
 use super::arguments::password::PASSWORD;
 use super::commands::sync_key;
 use super::failure_summary::summarize_failure;
+use super::faulty_line::Explanation;
 use super::session::{NOTHING_CHANGED, RunningCommand};
 use super::{COMMANDS, Command, Outcome, Session, Stop};
 use crate::tools::Bearing;
@@ -34,7 +34,9 @@ impl Session<'_> {
         // `read` parses the arguments, and returns the command's action, ready to run.
         let action = match COMMANDS.read(command, arguments) {
             Ok(action) => action,
-            Err(usage) => return self.report_usage(command, arguments, &usage),
+            Err(usage) => {
+                return self.reject(Explanation::of_usage(self.console, command, arguments, &usage));
+            }
         };
         match self.with_handles(command, arguments) {
             Ok(None) => {}
@@ -95,26 +97,6 @@ impl Session<'_> {
         }
     }
 
-    fn report_usage(&mut self, command: &Command, arguments: &str, usage: &UsageError) -> Outcome {
-        let name = command.name;
-        let missing_type_advice =
-            missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
-        let cause = usage_cause(command, arguments, usage);
-        // `cause` differs from `usage` only if the user type is missing. The parser then says that the last argument is
-        // missing, and saved transcripts and expect scripts rely on that text. So only a person is shown `cause`.
-        let shown = if self.console.audience().is_person() { cause } else { usage };
-
-        self.console.print(&format!("{name} failed: {shown}\nSyntax: {}\n", command.syntax()));
-        self.fail(ErrorKind::Usage, &format!("{name} failed: {cause}"));
-        if let Some(advice) = missing_type_advice {
-            self.console.hint(&advice);
-        }
-        if let Some(hint) = command.usage_hint(arguments, usage, self.secret_word()) {
-            self.console.hint(&hint);
-        }
-        Outcome::Failed
-    }
-
     /// Reports why a command has stopped, and returns its outcome. The reason is usually a failure, but may also be
     /// `quit` or a declined confirmation.
     fn report_stop(&mut self, name: &str, stop: &Stop) -> Outcome {
@@ -140,15 +122,4 @@ impl Session<'_> {
         }
         outcome
     }
-}
-
-/// Returns the real cause of a usage error.
-///
-/// If the user type is left out, as in `loginHSM alice secret`, the parser takes `alice` for the type and reports that
-/// the password is missing. This function then returns the error for a missing type. Any other error is returned as it
-/// is.
-pub(super) fn usage_cause<'u>(command: &Command, arguments: &str, usage: &'u UsageError) -> &'u UsageError {
-    static MISSING_TYPE: UsageError = UsageError::Missing(USER_TYPE.what);
-    let lacks_type = matches!(usage, UsageError::Missing(_)) && missing_type(command, arguments).is_some();
-    if lacks_type { &MISSING_TYPE } else { usage }
 }

@@ -3,14 +3,9 @@
 
 use std::io::{Read, Sink};
 
-use super::failure_summary::summarize_failure;
 use super::prompt::CONTINUE;
-use super::run::usage_cause;
-use super::second_factor::path_in;
-use super::{COMMANDS, Caution, Outcome, Stop, Tally, caution};
-use crate::tools::grammar::split;
-use crate::tools::sdk3::secret_word;
-use crate::ui::{ConsoleOutput, Script, Verbosity};
+use super::{Caution, Stop, Tally, caution};
+use crate::ui::{Script, Verbosity};
 
 /// The state of a syntax check, which [`Action::check`](super::Action::check) gets in place of a session.
 pub struct SyntaxCheck {
@@ -19,6 +14,8 @@ pub struct SyntaxCheck {
     pub(crate) mode: Mode,
     /// Whether the variables of `-env` are checked, too. That suits only a check whose script is about to run.
     pub(crate) reads_variables: bool,
+    /// Whether the script is about to run on a development cluster, for which some hints have more to say.
+    pub(crate) is_dev: bool,
     /// The path after `-2fa` in the last command, until that command reaches its prompt for the signed file. If the
     /// command fails before that prompt, the script's next line may still be the answer.
     pub(super) unanswered_path: Option<String>,
@@ -41,56 +38,9 @@ impl SyntaxCheck {
             caution: Caution::Asked,
             mode: Mode::Global,
             reads_variables: false,
+            is_dev: false,
             unanswered_path: None,
         }
-    }
-
-    /// Checks a command line, consumes the lines that answer its prompts, and reports an error as a real run would.
-    pub(crate) fn check_line(&mut self, line: &str) -> Outcome {
-        // If a command with `-2fa PATH` has failed before its prompt for the signed file, this line may be the answer
-        // `PATH`. Skip it, so that it is not reported as a second error.
-        if self.unanswered_path.take().is_some_and(|path| path == line.trim()) {
-            return Outcome::Done;
-        }
-
-        self.unanswered_path = path_in(line).map(str::to_owned);
-        let outcome = self.check_command(line);
-        if outcome != Outcome::Failed {
-            self.unanswered_path = None;
-        }
-        outcome
-    }
-
-    fn check_command(&mut self, line: &str) -> Outcome {
-        let Some((word, arguments)) = split(line) else { return Outcome::Done };
-        let (command, arguments) = match COMMANDS.find(word) {
-            Ok(command) => COMMANDS.or_help(command, arguments),
-            Err(unknown) => {
-                self.script.report_failure(&unknown.without_word());
-                return Outcome::Failed;
-            }
-        };
-
-        let action = match COMMANDS.read(command, arguments) {
-            Ok(action) => action,
-            Err(usage) => {
-                self.script.report_failure(&format!(
-                    "{} failed: {}",
-                    command.name,
-                    usage_cause(command, arguments, &usage)
-                ));
-                if let Some(hint) = command.usage_hint(arguments, &usage, secret_word(&self.script)) {
-                    self.script.hint(&hint);
-                }
-                return Outcome::Failed;
-            }
-        };
-
-        let Err(stop) = action.check(self) else { return Outcome::Done };
-        for message in summarize_failure(command.name, &stop, stop.outcome(), &Tally::default()) {
-            self.script.report_failure(&message);
-        }
-        stop.outcome()
     }
 
     /// Consumes the script's answer to a confirmation prompt, unless `--yes` answers it.

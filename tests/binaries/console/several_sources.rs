@@ -164,9 +164,8 @@ fn a_dash_is_standard_input_which_follows_the_rules_for_a_file() {
     let failed = run(&mut console(&options), "\nxyzzy\nlistUsers\n").with_code(1);
     assert_eq!(commands(&failed), ["xyzzy"]);
     let checked = run(console(&options).arg("--syntax-check"), "\nxyzzy\n").with_code(1);
-    for log in [failed.stderr, checked.stderr] {
-        assert!(log.ends_with("stdin:2: unknown command\n"), "{log}");
-    }
+    assert!(failed.stderr.ends_with("stdin:2: unknown command\n"), "{}", failed.stderr);
+    assert!(checked.stderr.contains("stdin:2: unknown command\n"), "{}", checked.stderr);
 }
 
 #[test]

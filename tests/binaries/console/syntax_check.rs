@@ -38,10 +38,12 @@ fn every_fault_has_the_message_of_a_real_run() {
         createUser CU bob -hpswd\ncanary12\ncanary13\nloginHSM CO admin -hpswd\nsyncKey 6 1\nexit\nserver 0\n\
         compareHSM\nexit\nhelp nonsense\n\0\nsetMValue 3 2\n";
     let real = run(&mut console(&["--dev", "1"]), script).stderr;
-    let faults: String = real.split_inclusive('\n').filter(|line| line.starts_with("stdin:")).collect();
+    let checked = check(&["--on-error", "stop", "--output", "json"], script).with_code(1).stderr;
+    let faults =
+        |log: &str| String::from_iter(log.split_inclusive('\n').filter(|line| line.starts_with("stdin:")));
 
-    assert_eq!(check(&["--on-error", "stop", "--output", "json"], script).with_code(1).stderr, faults);
-    assert!(faults.lines().count() >= 15 && !faults.contains("canary"), "{faults}");
+    assert_eq!(faults(&checked), faults(&real));
+    assert!(faults(&checked).lines().count() >= 15 && !checked.contains("canary"), "{checked}");
 }
 
 #[test]
@@ -150,7 +152,8 @@ fn each_name_has_its_own_verdict_beside_any_other() {
                 among_files(&format!("check {first} good {second}")).with_code(code.max(first_code)).stderr;
             let reports: Vec<_> = [first_report, report].into_iter().filter(|it| !it.is_empty()).collect();
 
-            assert_eq!(log.lines().count(), reports.len(), "{first} {second}: {log}");
+            let errors = log.lines().filter(|line| line.contains(": "));
+            assert_eq!(errors.count(), reports.len(), "{first} {second}: {log}");
             assert!(reports.iter().all(|report| log.contains(report)), "{first} {second}: {log}");
         }
     }
@@ -222,7 +225,8 @@ fn one_file_name_below_a_faulty_command_is_skipped() {
         ("createUser CO x password1 -2fa data\nn\ndata", "3"),
     ] {
         let log = check(&[], script).stderr;
-        let numbers: Vec<_> = log.lines().map(|line| line.split(':').nth(1).unwrap()).collect();
+        let numbers: Vec<_> =
+            log.lines().filter_map(|line| line.strip_prefix("stdin:")?.split(':').next()).collect();
         assert_eq!(numbers.join(" "), faulty_lines, "{script}\n{log}");
     }
 }

@@ -76,3 +76,34 @@ fn the_lines_that_do_not_run_consume_their_passwords() {
     assert_logged(&ended, NOTHING);
     assert_eq!(ended.stdout, "third123\n");
 }
+
+#[test]
+fn a_faulty_line_is_explained_as_in_a_pipe() {
+    let lasting = Lasting::new();
+    for (line, advice) in [
+        ("user list", "use listUsers"),
+        ("genSymKey -t 31", "a command of key_mgmt_util"),
+        ("aws-cloudhsm>listUsers", "without the prompt"),
+        ("changePassword CU bob", "changePswd <user-type>"),
+        ("deleteUser CU", "Syntax: deleteUser <user-type> <user-name>"),
+        ("loginHSM admin canary12", "comes before the name"),
+        ("listKeys a # all", "a line of its own"),
+        ("Canary!pw9", "Unknown command **********"),
+    ] {
+        let script = format!("{OFFICER}{line}\n");
+        let piped = lasting.play(PIPE, &script).with_code(1);
+        let printed = piped.stdout.lines().skip_while(|it| !it.contains("success on")).skip(1);
+        let printed = printed.filter(|it| !it.starts_with("aws-cloudhsm>") && !it.contains(" failed: "));
+        let printed = printed.filter(|it| !it.contains("success on") && !it.starts_with("disconnecting"));
+        let logged = piped.stderr.lines().filter(|it| !it.contains("commands failed"));
+        let logged = logged.map(|it| it.trim_start_matches("stdin"));
+        let explanation = Vec::from_iter(printed.chain(logged));
+
+        for way in [FILE, "cloudhsm_mgmt_util --syntax-check script"] {
+            let checked = lasting.play(way, &script).with_code(1);
+            assert_logged(&checked, advice);
+            explanation.iter().for_each(|part| assert_logged(&checked, part));
+            assert!(!checked.stderr.contains("anary"), "{}", checked.stderr);
+        }
+    }
+}

@@ -37,7 +37,7 @@ pub(in crate::programs::cloudhsm_mgmt_util) fn refusal(
     // The real run gives its own notes and warnings.
     let (stops, _) = ui::capture_reports(|| certain_stops(script, options, runner));
     let first = match stops.as_slice() {
-        // A script that stops at its first line changes nothing anyway, and the session explains the error best.
+        // A script that stops at its first line changes nothing anyway, so it runs, and prints its usual output.
         [] | [Stop { is_first: true, .. }] => return None,
         [first, ..] => first,
     };
@@ -52,6 +52,7 @@ fn certain_stops(script: &ScriptOptions, options: SessionArguments, runner: &Run
     let rules = SessionRules { directives, ..Tool::Cmu.session_rules(MissingPassword::IsAssumed) };
     let mut lines = Lines::new(script, options, &rules);
     lines.check.reads_variables = true;
+    lines.check.is_dev = !runner.clusters.kind.is_lasting();
 
     let mut stops = Vec::new();
     for is_first in (0_usize..).map(|index| index == 0) {
