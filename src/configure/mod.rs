@@ -112,6 +112,9 @@ pub enum ConfigureError {
     /// The HSM cannot be authenticated, because the CA certificate is missing.
     #[error("{0}\nCopy the customerCA.crt of this HSM's cluster to {path}", path = .1.display())]
     NoCa(DiscoveryError, PathBuf),
+    /// The HSM cannot be authenticated, because the path of the CA certificate begins with `~/`.
+    #[error("{0}\n{path}: {hint}", path = .1.display(), hint = files::TILDE_HINT)]
+    UnexpandedCa(DiscoveryError, PathBuf),
     /// The client certificate or its key cannot be used.
     #[error(transparent)]
     Identity(#[from] PemError),
@@ -250,6 +253,9 @@ fn discovery_error(error: DiscoveryError, seeds: &[ServerConfig]) -> ConfigureEr
     match (error, seeds.first()) {
         (error @ DiscoveryError::NotProved { .. }, Some(server)) if !server.owner_cert_path().exists() => {
             let path = server.owner_cert_path();
+            if files::is_unexpanded(path) {
+                return ConfigureError::UnexpandedCa(error, path.to_owned());
+            }
             ConfigureError::NoCa(error, std::path::absolute(path).unwrap_or_else(|_| path.to_owned()))
         }
         (error @ DiscoveryError::NotProved { .. }, Some(server))

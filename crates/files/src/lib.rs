@@ -28,6 +28,7 @@ mod standard_stream;
 mod store;
 mod stream;
 mod text;
+mod tilde;
 mod update_lock;
 mod warning;
 
@@ -59,6 +60,7 @@ pub use standard_stream::{StdoutRule, write_blocking};
 pub use store::{check_not_store, is_store};
 pub use stream::TextReader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
+pub use tilde::{TILDE_HINT, is_unexpanded};
 pub use update_lock::UpdateLock;
 pub use warning::{
     line_break_note, names_password_source, password_notes, report_warning, report_warnings_with,

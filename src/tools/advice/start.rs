@@ -43,8 +43,11 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         return Some(format!("`{}` starts the HSMs, if they are stopped", start_command(directory)));
     }
 
+    // No HSM is known to have this address, so the entry itself may be wrong.
     let mut advice =
-        "`hsmd start DIR` starts the HSMs of a cluster's directory, if they are stopped".to_owned();
+        "Check the hostname and the port of the configuration's entry. If they are right, `hsmd start DIR` \
+                      starts the HSMs of a cluster's directory"
+            .to_owned();
     if is_unit_set_up() {
         advice.push_str(&format!("; for {UNIT_DIRECTORY}, use systemctl instead"));
     }

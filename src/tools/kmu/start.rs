@@ -41,7 +41,7 @@ pub(crate) fn start_up(session: &mut Session<'_>) -> bool {
         Some(TrustAdvice::CopyTo(path)) => {
             session.console.hint(&format!("copy the cluster's customerCA.crt to {}", path.display()));
         }
-        Some(TrustAdvice::OtherCluster(text)) => session.console.hint(&text),
+        Some(TrustAdvice::Reconfigure(text)) => session.console.hint(&text),
         None => {}
     }
 

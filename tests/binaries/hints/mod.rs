@@ -10,3 +10,4 @@ mod unlocking;
 mod usage_hints;
 mod user_hints;
 mod wrong_cluster;
+mod wrong_entry;

@@ -34,6 +34,9 @@ pub enum WarningKind {
     /// `true` or `false` instead of `"yes"` or `"no"`.
     #[error("{0} should be {replacement}", replacement = self.replacement())]
     Boolean(bool),
+    /// A path that begins with `~/`.
+    #[error("{}", crate::TILDE_HINT)]
+    Tilde,
     /// A server entry that duplicates an earlier one.
     #[error("{hostname}:{port} is listed twice; this entry is ignored")]
     #[expect(missing_docs, reason = "the field names are self-explanatory")]
@@ -68,6 +71,7 @@ impl WarningKind {
             Self::Boolean(false) => "\"no\"".to_owned(),
             Self::Comment
             | Self::Comma
+            | Self::Tilde
             | Self::Twice { .. }
             | Self::UnknownKey { .. }
             | Self::UnknownValue { .. } => String::new(),

@@ -32,6 +32,6 @@ pub(super) fn for_untrusted_server(session: &mut Session<'_>, server: usize) -> 
         TrustAdvice::CopyTo(path) => {
             format!("Copy the cluster's customerCA.crt to {}, then run enable_e2e", path.display())
         }
-        TrustAdvice::OtherCluster(text) => text,
+        TrustAdvice::Reconfigure(text) => text,
     })
 }

@@ -15,7 +15,7 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde::de::DeserializeOwned;
 
 use super::warning::{Warning, WarningKind};
-use crate::json_error;
+use crate::{is_unexpanded, json_error};
 
 pub use blank::blanked;
 
@@ -85,10 +85,11 @@ impl<'a> Lenient<'a> {
         Ok(parsed)
     }
 
-    /// Adds warnings about unknown keys, whose paths are in `unknown`, and about values that are not among their
-    /// setting's choices.
+    /// Adds warnings about unknown keys, whose paths are in `unknown`, about values that are not among their
+    /// setting's choices, and about file names that begin with `~/`.
     fn warn_about_misspellings(&mut self, unknown: &BTreeSet<Vec<String>>) {
         let Some(root) = syntax_tree(&self.blanked) else { return };
+        self.problems.extend(unexpanded_paths(&root).into_iter().map(|start| (start, WarningKind::Tilde)));
         for path in unknown.iter().take(MAX_UNKNOWN) {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
             let Some(kind) = spelling::unknown_key(&path) else { continue };
@@ -173,6 +174,18 @@ fn mistyped_values(json: &str) -> Vec<(Range<usize>, WarningKind)> {
         }
     }
     found
+}
+
+/// Returns the byte offsets of the strings that only a shell would expand to a path.
+fn unexpanded_paths(value: &Value<'_>) -> Vec<usize> {
+    match value {
+        Value::StringLit(text) if is_unexpanded(&*text.value) => vec![value.start()],
+        Value::Array(array) => array.elements.iter().flat_map(unexpanded_paths).collect(),
+        Value::Object(object) => {
+            object.properties.iter().flat_map(|it| unexpanded_paths(&it.value)).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn syntax_tree(json: &str) -> Option<Value<'_>> {
