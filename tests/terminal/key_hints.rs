@@ -20,14 +20,14 @@ fn a_user_is_deleted_after_its_keys() {
             assert!(hint.contains(part), "{hint}");
         }
         assert!(operator.run("listKeys alice").contains("first"));
-        cluster.apply(&[
-            &format!("loginHSM CO admin {PASSWORD}"),
-            "closeSessions CU alice",
-            "changePswd CU alice takenover1",
-        ]);
+        operator.run("closeSessions CU alice");
+        let takeover = hint.lines().find(|line| line.contains("take over")).unwrap();
+        let steps = suggested_commands(takeover);
+        assert!(steps.contains(&"changePswd CU alice -hpswd".to_owned()), "{hint}");
+        steps.iter().for_each(|line| drop(operator.run(line)));
         let mut tool = clean_command(env!("CARGO_BIN_EXE_key_mgmt_util"));
         tool.args([&cluster.console()[1], "singlecmd"]);
-        succeed(tool.args("loginHSM -u CU -s alice -p takenover1 deleteKey -k 6".split(' ')));
+        succeed(tool.args(format!("loginHSM -u CU -s alice -p {PASSWORD} deleteKey -k 6").split(' ')));
         // The HSMs may not have noticed yet that the tool has exited.
         operator.run("closeSessions CU alice");
         operator.run("deleteUser CU alice");

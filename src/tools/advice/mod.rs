@@ -26,7 +26,7 @@ pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{
     SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left, unlock_keeping_password,
 };
-pub(crate) use obstacles::{KeyQuorums, ObstacleWording, may_hide_obstacles};
+pub(crate) use obstacles::{KeyQuorums, ObstacleWording, may_hide_obstacles, reset_credentials};
 pub(crate) use reason::without_kind;
 pub(crate) use rescue::store_failure_hint;
 pub(crate) use similar::{did_you_mean, similar_user};

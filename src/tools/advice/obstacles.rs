@@ -10,6 +10,7 @@ use crate::ui::sanitize::shown;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::obstacles::{KeysByUser, Obstacles};
+use protocol::user::UserRow;
 
 /// The number of handles that one list shows.
 const MAX_LISTED: usize = 10;
@@ -32,6 +33,8 @@ pub(crate) struct ObstacleWording<'a> {
     pub(crate) log_out: Option<String>,
     /// The sentence that says how another officer becomes an approver.
     pub(crate) add_approver: &'a str,
+    /// The steps that give the user a new password, and remove any key for approvals.
+    pub(crate) take_over: String,
     /// The sentence that says how to keep a key's quorum, or to give it up.
     pub(crate) keep_quorum: String,
     /// The sentence that says how to list and delete the user's keys.
@@ -47,6 +50,16 @@ pub(crate) fn may_hide_obstacles(refusal: Refusal) -> bool {
             | Refusal::UserOwnsKeys
             | Refusal::OfficerNeeded
             | Refusal::KeyQuorumNeedsUser
+    )
+}
+
+/// Returns the command of `cloudhsm-cli` that sets the password of a CU, and removes the user's key for approvals.
+/// `entries` are the user's entries on the HSMs.
+pub(crate) fn reset_credentials<'u>(name: &str, mut entries: impl Iterator<Item = &'u UserRow>) -> String {
+    let mfa = if entries.any(|user| user.second_factor) { " --deregister-mfa true" } else { "" };
+    format!(
+        "user change-password --username {} --role crypto-user --deregister-quorum true{mfa}",
+        shown(name)
     )
 }
 
@@ -72,9 +85,8 @@ impl ObstacleWording<'_> {
         }
         if needed_on.is_some() || owner_on.is_some() {
             lines.push(format!(
-                "If {name} has left, take over the account on each cluster, which also ends {name}'s approvals: \
-                 cloudhsm-cli --config <cluster> user change-password --username {name} --role crypto-user \
-                 --deregister-quorum true"
+                "If {name} has left, take over the account on each cluster: {}",
+                self.take_over
             ));
         }
         if let Some(location) = needed_on {

@@ -104,11 +104,15 @@ fn the_advised_takeover_ends_the_leavers_approvals() {
         [ "$(has_key bob)" = 2 ]
 
         ends 1 'take over' co 'deleteUser CU bob'
-        takeover=$(grep -o 'user change-pass.*' output)
-        eval admin "$takeover" --password crypto34
+        steps=$(sed -n 's/.*take over the account on each cluster: //p' output)
+        sed 's/, then /\n/g' <<< "$steps" > steps
+        { sed -n 2p steps; echo officer123; sed -n 3p steps; echo crypto34; echo crypto34; } | eval "$(head -1 steps)"
         fails console CU bob logoutHSM
-        # The second run finds no key to remove.
-        eval admin "$takeover" --password crypto12
+        # A second takeover finds no key to remove, and the console can make it.
+        ends 1 'each cluster: changePswd CU bob -hpswd$' co 'deleteUser CU bob'
+        co 'changePswd CU bob -hpswd' crypto56 crypto56
+        ends 1 'take over' delete bob
+        eval admin "$(sed -n 's/.*take over the account on each cluster: //p' output)" --password crypto12
         [ "$(has_key bob)" = 0 ]
         [ "$(has_key alice)" = 2 ]
         co compareHSM

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::{UserOptions, hsms_where};
-use crate::tools::advice::{KeyQuorums, ObstacleWording, may_hide_obstacles};
+use crate::tools::advice::{KeyQuorums, ObstacleWording, may_hide_obstacles, reset_credentials};
 use crate::tools::cli::approval::ApprovalOption;
 use crate::tools::cli::key::reference;
 use crate::tools::cli::response::{CliResult, success};
@@ -44,13 +44,13 @@ impl Delete {
             }
         });
         if matches!(deleted, Err(Error::Refused(refusal)) if may_hide_obstacles(refusal)) {
-            self.hint_at_obstacles(session);
+            self.hint_at_obstacles(session, reset_credentials(&self.user.username, found.values().flatten()));
         }
         deleted.map_err(|error| session.describe(error, &[]))?;
         success(self.user.shown())
     }
 
-    fn hint_at_obstacles(&self, session: &mut Session<'_>) {
+    fn hint_at_obstacles(&self, session: &mut Session<'_>, take_over: String) {
         let name = &self.user.username;
         let user_type = self.user.role.user_type();
         let list = ListObstacles { user_type, name: name.clone() };
@@ -74,6 +74,7 @@ impl Delete {
             format_location: &|_| String::new(),
             log_out: Some(log_out),
             add_approver: "Another admin has to register a key first: user change-quorum token-sign register",
+            take_over,
             keep_quorum:
                 "Each owner first shares the key with another crypto-user; --abandon-keys gives up those \
                           approvals for good instead"
