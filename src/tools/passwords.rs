@@ -2,7 +2,8 @@
 
 use std::env;
 
-use crate::ui::{Console, redact_every_word};
+use crate::ui::{Console, is_remark, redact_every_word};
+use protocol::user::name_in_pin;
 
 /// The way in which a password has reached a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,6 +38,8 @@ pub(super) fn check_new_password(
             .to_owned()
     } else if password.contains('\u{feff}') {
         "contains an invisible byte order mark; save its file without that mark".to_owned()
+    } else if origin == PasswordOrigin::Line && is_remark(password) {
+        "looks like a comment; remove that line".to_owned()
     } else if origin == PasswordOrigin::Line && password.ends_with(char::is_whitespace) {
         "ends with blanks; remove them from its line".to_owned()
     } else if origin == PasswordOrigin::Command && files::names_password_source(password) {
@@ -45,6 +48,15 @@ pub(super) fn check_new_password(
         return Ok(());
     };
     Err(format!("the new secret {flaw}"))
+}
+
+/// The error for a user's name that [is a PIN](protocol::user::name_in_pin).
+pub(super) const PIN_AS_NAME: &str = "a user's name has no colon; give the name alone, without its secret";
+
+/// Returns how many characters to show of a word that stands for a user, or `None` for all. Of the PIN
+/// `alice:secret123`, only `alice:` is shown.
+pub(super) fn shown_of_name(word: &str) -> Option<usize> {
+    name_in_pin(word).map(|name| name.chars().count() + 1)
 }
 
 /// Returns the name after `-env` as it may be shown. After the slip `-env $PASSWORD`, that name is the password. So it

@@ -310,8 +310,12 @@ fn apply_rule<A: ?Sized>(
 
     // The values of variables are not known, so the line is validated with `1` in place of each variable. That is a
     // valid handle and a valid text. A variable in any other kind of argument prevents the translation.
-    let accepts_variable =
-        |kind| matches!(kind, Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName);
+    let accepts_variable = |kind| {
+        matches!(
+            kind,
+            Kind::Handle | Kind::Text | Kind::File | Kind::Password | Kind::UserName | Kind::NewUserName
+        )
+    };
     if let Some((argument, _)) =
         given.values().find(|(argument, value)| has_variable(value) && !accepts_variable(argument.kind))
     {

@@ -112,3 +112,32 @@ fn a_terminal_without_an_editor_keeps_nothing() {
     enter(&mut session, "x\x7flistUsers");
     assert_eq!(session.kept(CONSOLE), "");
 }
+
+#[test]
+fn a_pin_in_the_place_of_a_name_is_recalled_as_the_name() {
+    let tool = |path: &str, rest: &[&str]| {
+        Vec::from_iter([path, "--dev", "1"].iter().chain(rest).map(|word| (*word).to_owned()))
+    };
+    let cmu = (CONSOLE, tool(env!("CARGO_BIN_EXE_cloudhsm_mgmt_util"), &[]), PROMPT);
+    let kmu = ("key_mgmt_util", tool(env!("CARGO_BIN_EXE_key_mgmt_util"), &[]), "Command:");
+    let cli = ("cloudhsm-cli", tool(env!("CARGO_BIN_EXE_cloudhsm-cli"), &["interactive"]), "aws-cloudhsm >");
+
+    for ((program, arguments, prompt), line) in [
+        (&cmu, "loginHSM CU alice:sesame01 -hpswd"),
+        (&cmu, "deleteUser CU alice:sesame01"),
+        (&kmu, "loginHSM -u CU -s alice:sesame01 -hpswd"),
+        (&cli, "login --username alice:sesame01 --role admin"),
+        (&cli, "login --role admin --username=alice:sesame01"),
+    ] {
+        let mut session = Session::start_with(arguments, &[("TERM", "xterm"), ("NO_COLOR", "1")]);
+        session.wait_for(prompt);
+        session.send(&format!("x\x7f{line}\r"));
+        session.wait_for("has no colon");
+        session.wait_for(prompt);
+        session.send(UP);
+
+        let recalled = line.replace(":sesame01", "");
+        session.wait_until(|_| session.screen().trim_end().lines().last().unwrap().contains(&recalled));
+        assert!(!(session.everything() + &session.kept(program)).contains(CANARY), "{}", session.screen());
+    }
+}

@@ -51,3 +51,15 @@ fn ctrl_c_ends_the_prompt_of_zeroize() {
             .success()
     );
 }
+
+#[test]
+fn a_non_breaking_space_gets_a_warning_with_and_without_line_editing() {
+    for editing_keys in ["", "x\x7f\r"] {
+        let mut session = Session::at_prompt();
+        session.send(&format!("{editing_keys}listUsers admin\r"));
+        assert!(!session.wait_for("PRECO").contains("warning"));
+        session.wait_for(PROMPT);
+        session.send("listUsers\u{a0}admin\r");
+        session.wait_for("warning: a non-breaking space (U+00A0) does not separate words");
+    }
+}

@@ -27,6 +27,13 @@ pub fn is_name(text: &str) -> bool {
     is_word && (1..=MAX_NAME).contains(&text.len())
 }
 
+/// If a text that is given as a user's name is really a PIN, such as `alice:secret123`, returns the name before its
+/// colon. The rest is a password, and must be neither shown nor stored.
+#[must_use]
+pub fn name_in_pin(text: &str) -> Option<&str> {
+    text.split_once(':').map(|(name, _)| name)
+}
+
 /// The maximum number of users on an HSM.
 pub const MAX_USERS: usize = 1024;
 

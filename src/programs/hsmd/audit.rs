@@ -63,8 +63,8 @@ pub(super) struct PrintArguments {
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
     /// Print only the commands that name this key
-    #[arg(long, value_name = "HANDLE")]
-    key: Option<u32>,
+    #[arg(long, value_name = "HANDLE", value_parser = parse_handle)]
+    key: Option<KeyHandle>,
     /// Print only the records from this time on, such as 2027-01-05 (in UTC), 2027-01-05T12:00:00+01:00, or an age such
     /// as 7d or 2h
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -74,11 +74,21 @@ pub(super) struct PrintArguments {
     until: Option<u64>,
 }
 
+fn parse_handle(text: &str) -> Result<KeyHandle, &'static str> {
+    let advice =
+        "expected a key's handle, such as 6; `listKeys LABEL` in cloudhsm_mgmt_util shows the handle";
+    text.parse().map(KeyHandle).map_err(|_| advice)
+}
+
 pub(super) fn print_log(
     PrintArguments { dir, json, brief, all, user, key, since, until }: PrintArguments,
 ) -> Result<(), HsmdError> {
+    if since.zip(until).is_some_and(|(since, until)| until <= since) {
+        return Err(HsmdError::EmptyPeriod);
+    }
+
     let dir = dir.unwrap_or_default();
-    let selection = Selection { user, key: key.map(KeyHandle), since, until };
+    let selection = Selection { user, key, since, until };
     if brief {
         print_events(&dir, &selection, if all { Detail::All } else { Detail::Commands })?;
     } else {

@@ -37,6 +37,11 @@ use hsmd::provisioning::RESCUE_FIRST;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HsmdError {
+    #[error(
+        "--until must be later than --since, because only the records before it are printed
+For a whole day, give --until the next day, as in --since 2027-01-05 --until 2027-01-06"
+    )]
+    EmptyPeriod,
     #[error("{0}\nIf the backup's key is elsewhere, name it with --key-file")]
     NoBackupKey(ReadError),
     #[error("{path}: this backup {consequence}: {1}", path = .0.display(), consequence = .1.consequence())]
@@ -183,7 +188,7 @@ Until then, back up those members too, each by its own directory"
 impl HsmdError {
     pub(super) fn exit_code(&self) -> u8 {
         match self {
-            Self::Rehearsal(_) => 2,
+            Self::Rehearsal(_) | Self::EmptyPeriod => 2,
             Self::Unhealthy(_) => 3,
             _ => 1,
         }

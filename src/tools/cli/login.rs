@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
+use super::user_name::NameParser;
 use super::{Command, password, token_file};
 use crate::signing::cli_file::DigestFile;
 use crate::tools::advice::{nearest_to_lockout, tries_left, unlock_keeping_password};
@@ -64,7 +65,7 @@ impl User {
 #[derive(Args)]
 pub struct Login {
     /// User name
-    #[arg(long)]
+    #[arg(long, value_parser = NameParser)]
     username: String,
     /// Role of the user
     #[arg(long)]

@@ -28,6 +28,7 @@ mod response;
 mod session;
 mod token_file;
 mod user;
+mod user_name;
 
 use clap::Subcommand;
 

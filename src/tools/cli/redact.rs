@@ -1,7 +1,9 @@
 //! Keeps passwords out of the echo, the history and error messages.
 
 use super::{Quoting, grammar};
+use crate::tools::passwords::shown_of_name;
 use crate::ui::{is_password_flag, redact_complete_line, redact_unknown_words};
+use protocol::user::name_in_pin;
 
 /// The words that name a command with a password, in this tool or in those of Client SDK 3.
 const WITH_PASSWORD: [&str; 6] =
@@ -66,10 +68,12 @@ pub(crate) fn without_quoted_secrets(message: &str, line: &str) -> String {
 pub(super) fn without_secrets(line: &str) -> String {
     let (mut kept, mut before): (Vec<&str>, _) = (Vec::new(), None);
     for Word { text, .. } in words(line) {
-        let is_secret = visible_length(text, before) != WHOLE_WORD;
+        let visible = visible_length(text, before);
         before = Some(text);
-        if !is_secret && !is_password_option(text) {
+        if visible == WHOLE_WORD && !is_password_option(text) {
             kept.push(text);
+        } else if shown_of_name(text) == Some(visible) {
+            kept.extend(name_in_pin(text));
         }
     }
     kept.join(" ")
@@ -106,7 +110,8 @@ fn may_have_password(line: &str) -> bool {
 }
 
 /// Returns how many characters at the start of a word stay visible. That is none if the word `before` it is a password
-/// option, the 11 characters up to the value in `--password=secret`, and otherwise [`WHOLE_WORD`].
+/// option, the 11 characters up to the value in `--password=secret`, those up to the colon in `--username
+/// alice:secret`, and otherwise [`WHOLE_WORD`].
 ///
 /// A space outside ASCII, such as a non-breaking space, does not separate words for the parser. Whoever wrote the line
 /// meant it to, so a password option is also recognized next to such a space.
@@ -123,7 +128,8 @@ fn visible_length(word: &str, before: Option<&str>) -> usize {
             return length;
         }
     }
-    WHOLE_WORD
+    let is_name = before == Some("--username") || word.starts_with("--username=");
+    shown_of_name(word).filter(|_| is_name).unwrap_or(WHOLE_WORD)
 }
 
 /// Returns whether a word is meant as a password option. The parser removes quotation marks and backslashes, so they

@@ -9,9 +9,9 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError};
 
 pub(super) const ARGUMENTS: &[Argument] = &[USER_TYPE, USER_NAME, PASSWORD, AUTH_FILE];
 
-/// The arguments for a user who does not exist yet, for which Tab must not offer existing names.
+/// The arguments for a user who does not exist yet.
 pub(super) const NEW_USER_ARGUMENTS: &[Argument] =
-    &[USER_TYPE, Argument { kind: Kind::Text, ..USER_NAME }, PASSWORD, AUTH_FILE];
+    &[USER_TYPE, Argument { kind: Kind::NewUserName, ..USER_NAME }, PASSWORD, AUTH_FILE];
 
 /// A user and the user's password.
 pub(super) struct Credentials {

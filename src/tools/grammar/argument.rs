@@ -36,6 +36,8 @@ pub enum Kind {
     UserType,
     /// A user's name. An earlier argument gives the user's type, or a quorum service that implies the type.
     UserName,
+    /// The name of a user who does not exist yet, for which Tab offers nothing.
+    NewUserName,
     /// A user's ID.
     UserId,
     /// A comma-separated list of the IDs of CUs.
@@ -203,6 +205,11 @@ impl Kind {
     /// the other kinds. The check ignores case, because user types are often mistyped in lowercase.
     pub(super) fn fits(self, word: &str) -> bool {
         self != Self::UserType || UserType::parse(&word.to_ascii_uppercase()) != UserType::Unknown
+    }
+
+    /// Returns whether a value of this kind can be a user's name.
+    pub(super) fn names_user(self) -> bool {
+        matches!(self, Self::UserName | Self::NewUserName | Self::UserId | Self::UserIds)
     }
 }
 

@@ -22,7 +22,7 @@ impl<A: ?Sized> Table<A> {
         let Ok(command) = self.find(first) else { return Completion::Words(Vec::new()) };
         let mut walk = Walk::new(self.layout, command.arguments);
         let earlier = typed.map(|word| (walk.take(word), word)).collect();
-        Cursor { table: self, earlier, word, known }.complete(walk.next())
+        Cursor { table: self, earlier, word, known }.complete(&walk)
     }
 
     fn command_names(&self) -> Completion {
@@ -42,14 +42,17 @@ struct Cursor<'a, A: ?Sized + 'static> {
 }
 
 impl<A: ?Sized> Cursor<'_, A> {
-    fn complete(&self, next: Next) -> Completion {
-        let arguments = match (next, self.table.layout) {
+    fn complete(&self, walk: &Walk) -> Completion {
+        let arguments = match (walk.next(), self.table.layout) {
             (Next::Value(argument), _) => return self.values(argument.kind),
             (Next::Arguments(all), Layout::ByFlag) => all,
             // An optional flag may be left out, as in `getKeyInfo [-k] <key-handle>`.
-            (Next::Arguments(all), Layout::InOrder) => {
+            (Next::Arguments(mut all), Layout::InOrder) => {
                 let flags = all.iter().take_while(|argument| argument.flag.is_some()).count();
-                all.into_iter().take(flags.saturating_add(1)).collect()
+                all.truncate(flags.saturating_add(1));
+                let switches = walk.open_switches();
+                all.retain(|argument| !switches.iter().any(|switch| switch.is(argument)));
+                [all, switches].concat()
             }
         };
         let mut words = Vec::new();
@@ -82,7 +85,7 @@ impl<A: ?Sized> Cursor<'_, A> {
             Kind::SettableAttribute => self.attributes(|attribute| attribute.set_by() != SetBy::Nobody, None),
             Kind::Command => self.table.command_names(),
             Kind::File => Completion::Path,
-            Kind::Password | Kind::Switch | Kind::Number | Kind::Text => words(&[]),
+            Kind::Password | Kind::Switch | Kind::Number | Kind::Text | Kind::NewUserName => words(&[]),
         }
     }
 
@@ -218,6 +221,10 @@ mod tests {
             ("loginHSM CO admin -env ", ""),
             ("getKeyInfo ", "-k"),
             ("listUsers ", "admin alice"),
+            ("syncHSM ", "0 1 all"),
+            ("syncHSM all -d", "admin alice users keys -restore -delete"),
+            ("syncHSM all keys -", "-restore -delete"),
+            ("syncHSM 1 -restore -", "-delete"),
             ("nonsense ", ""),
         ] {
             let words = COMMANDS.complete(line, &known).words().unwrap();
@@ -285,7 +292,7 @@ mod tests {
             Kind::Server => "0",
             Kind::Attribute | Kind::SettableAttribute => "OBJ_ATTR_LABEL",
             Kind::Command => "help",
-            Kind::File | Kind::Password | Kind::Text => "x",
+            Kind::File | Kind::Password | Kind::Text | Kind::NewUserName => "x",
         }
     }
 
@@ -309,7 +316,7 @@ mod tests {
         let offered = table.complete(&line, known).words();
         match argument.kind {
             Kind::File => assert_eq!(offered, None, "{line}"),
-            Kind::Password | Kind::Number | Kind::Text => {
+            Kind::Password | Kind::Number | Kind::Text | Kind::NewUserName => {
                 let instead = if argument.flag.is_none() { argument.instead } else { &[] };
                 let flags = instead.iter().filter_map(|other| other.flag.map(str::to_owned));
                 assert_eq!(offered, Some(flags.collect()), "{line}");

@@ -30,7 +30,9 @@ pub(crate) use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
 use super::Intent;
+use super::passwords::PIN_AS_NAME;
 use protocol::quorum::Service;
+use protocol::user::name_in_pin;
 use protocol::{Access, Operation};
 
 /// The declaration of a command. `A` is the tool's action type, which holds the parsed arguments and can run the
@@ -159,6 +161,9 @@ impl<A: ?Sized> Table<A> {
     /// Fails if the arguments are invalid.
     pub fn read(&self, command: &Command<A>, arguments: &str) -> Result<Box<A>, UsageError> {
         let args = ParsedArgs::read(self.layout, command.arguments, arguments)?;
+        if args.values().any(|(argument, word)| argument.kind.names_user() && name_in_pin(word).is_some()) {
+            return Err(UsageError::Wrong(PIN_AS_NAME));
+        }
         let action = (command.build)(&args)?;
         // Check for surplus words last, because an invalid value is the more useful error.
         if args.surplus().is_some() { Err(UsageError::TooMany) } else { Ok(action) }

@@ -2,9 +2,9 @@
 
 use super::redactor::Redactor;
 use super::{Argument, Command, Kind, Layout, LookupError, PROMPTED, ParsedArgs, Table, split};
-use crate::tools::passwords::shown_variable;
+use crate::tools::passwords::{shown_of_name, shown_variable};
 use crate::ui::{DASHES, is_like_prompted, redact_complete_line, redact_unknown_words};
-use protocol::user::UserType;
+use protocol::user::{UserType, name_in_pin};
 
 impl<A: ?Sized> Table<A> {
     /// Replaces each character that may belong to a password with `*`, even if the line is invalid.
@@ -73,23 +73,28 @@ impl<A: ?Sized> Table<A> {
     }
 
     /// Returns the line's history entry, in which `-hpswd` replaces the password. If the entry kept the `*` characters,
-    /// Enter would send them as the password, and five wrong passwords lock the user.
+    /// Enter would send them as the password, and five wrong passwords lock the user. Of a PIN in the place of a user,
+    /// the entry has only the name.
     #[must_use]
     pub fn recall(&self, line: &str) -> String {
         let mut redactor = Redactor::new(self);
         let mut kept = Vec::new();
         let mut password_position = None;
         for word in line.split_ascii_whitespace() {
-            let is_fully_shown = redactor.shown(word) == word.chars().count();
+            let shown = redactor.shown(word);
             // Drop the password's flag too, or the next word would be taken for the password.
-            if is_fully_shown && !redactor.expects_secret() {
+            if shown == word.chars().count() && !redactor.expects_secret() {
                 kept.push(word);
+            } else if shown_of_name(word) == Some(shown) {
+                kept.extend(name_in_pin(word));
             } else {
                 password_position.get_or_insert(kept.len());
             }
         }
-        let Some(position) = password_position else { return line.to_owned() };
-        if !kept.contains(&PROMPTED) {
+        if line.split_ascii_whitespace().eq(kept.iter().copied()) {
+            return line.to_owned();
+        }
+        if let Some(position) = password_position.filter(|_| !kept.contains(&PROMPTED)) {
             let end = kept.len();
             kept.insert(if self.layout == Layout::InOrder { position } else { end }, PROMPTED);
         }

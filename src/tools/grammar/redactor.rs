@@ -5,6 +5,7 @@
 use super::unknown::{is_like_secret, shown_after_unknown_name};
 use super::walk::{Walk, WordRole};
 use super::{Argument, Command, Kind, Layout, Table};
+use crate::tools::passwords::shown_of_name;
 
 /// The length of `login`, the shortest abbreviation in use of a command with a password.
 const SHORTEST_ABBREVIATION: usize = 5;
@@ -18,8 +19,9 @@ pub(super) struct Redactor<'t, A: ?Sized + 'static> {
 enum RedactorState {
     /// The next word should name a command.
     Name,
-    /// The line is a command without a secret. Its words are shown, until a word names a command with a secret.
-    Public,
+    /// The line is a command without a secret. Its words are shown, until a word names a command with a secret. The
+    /// walk finds the names of users, in whose place there may be a PIN.
+    Public(Walk),
     /// A comment. If its last word may abbreviate a command with a secret, these are that command's arguments.
     Comment(Option<&'static [Argument]>),
     /// The line is a command with a secret, or a misspelled command. The walk assigns its words to their arguments.
@@ -72,11 +74,13 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
                 self.state = self.after_name(word);
                 all
             }
-            RedactorState::Public => {
+            RedactorState::Public(walk) => {
+                walk.skip_unless_fits(word);
+                let shown = shown_of_pin(walk.take(word), word).unwrap_or(all);
                 if let Some(command) = self.secret_within(word) {
                     self.state = RedactorState::Secret(Walk::new(self.table.layout, command.arguments));
                 }
-                all
+                shown
             }
             RedactorState::Unknown { has_seen_password_flag } => {
                 shown_after_unknown_name(has_seen_password_flag, word).unwrap_or(all)
@@ -105,10 +109,9 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
             // Treat the unknown name as the table's first command with a password.
             Err(_) => self.table.iter().find(|command| command.secret().is_some()),
         };
-        match command.filter(|command| command.secret().is_some()) {
-            Some(command) => RedactorState::Secret(Walk::new(self.table.layout, command.arguments)),
-            None => RedactorState::Public,
-        }
+        let walk = Walk::new(self.table.layout, command.map_or(&[], |command| command.arguments));
+        let has_secret = command.is_some_and(|command| command.secret().is_some());
+        if has_secret { RedactorState::Secret(walk) } else { RedactorState::Public(walk) }
     }
 
     /// Returns the state after a word in a comment, which may be a commented-out command. The full name of a command
@@ -140,7 +143,7 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
     pub(super) fn expects_secret(&self) -> bool {
         match &self.state {
             RedactorState::Name
-            | RedactorState::Public
+            | RedactorState::Public(_)
             | RedactorState::Comment(_)
             | RedactorState::Unknown { .. } => false,
             RedactorState::Secret(walk) => walk.pending.is_some_and(|argument| argument.kind.is_secret()),
@@ -170,7 +173,7 @@ fn shown_in_order(walk: &mut Walk, word: &str) -> Option<usize> {
     walk.skip_unless_fits(word);
     let role = walk.take(word);
     match role {
-        _ if walk.has_secret_ahead() => None,
+        _ if walk.has_secret_ahead() => shown_of_pin(role, word),
         WordRole::Flag(_) => None,
         WordRole::Value(argument) if argument.flag.is_some() => None,
         WordRole::Value(argument) if argument.kind.is_secret() => {
@@ -189,7 +192,8 @@ fn shown_by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
         walk.pending = None;
     }
     match walk.take(word) {
-        WordRole::Value(argument) => argument.kind.is_secret().then_some(0),
+        WordRole::Value(argument) if argument.kind.is_secret() => Some(0),
+        role @ WordRole::Value(_) => shown_of_pin(role, word),
         WordRole::Flag(_) => None,
         // An unknown flag is shown in full, unless it is the password's flag with text attached, as in `-psecret`.
         WordRole::Stray if is_flag => {
@@ -198,6 +202,11 @@ fn shown_by_flag(walk: &mut Walk, word: &str) -> Option<usize> {
         }
         WordRole::Stray => Some(0),
     }
+}
+
+/// If a word is a PIN in the place of a user's name, returns how many of its characters to show.
+fn shown_of_pin(role: WordRole, word: &str) -> Option<usize> {
+    shown_of_name(word).filter(|_| matches!(role, WordRole::Value(argument) if argument.kind.names_user()))
 }
 
 /// Returns the length of the longest prefix that the word shares with a flag.

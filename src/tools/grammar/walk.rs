@@ -66,13 +66,8 @@ impl Walk {
 
     /// Assigns a word to the next argument in the order of the declarations. An argument with a flag is skipped if the
     /// word is not that flag. For example, in `[-k] <key-handle>`, the word `7` skips `-k` and is the handle.
-    ///
-    /// The switches at the end of the declarations may come in any order, once all required arguments are given.
     fn take_in_order(&mut self, word: &str) -> WordRole {
-        let last_switches = self.arguments.iter().rev().take_while(|argument| argument.kind == Kind::Switch);
-        if self.rest.iter().all(|argument| argument.need != Need::Required)
-            && let Some(switch) = last_switches.filter(|it| !self.has(it)).find(|it| it.flag == Some(word))
-        {
+        if let Some(switch) = self.open_switches().into_iter().find(|it| it.flag == Some(word)) {
             // Only the switches that are declared after this one are still suggested.
             let after =
                 self.rest.iter().position(|argument| argument.is(switch)).map_or(0, |index| index + 1);
@@ -88,6 +83,16 @@ impl Walk {
             }
         }
         WordRole::Stray
+    }
+
+    /// Returns the switches at the end of the declarations that the line lacks. Once all required positional arguments
+    /// are given, these switches may come in any order. Until then, the list is empty.
+    pub(super) fn open_switches(&self) -> Vec<&'static Argument> {
+        if self.rest.iter().any(|argument| argument.need == Need::Required) {
+            return Vec::new();
+        }
+        let last_switches = self.arguments.iter().rev().take_while(|argument| argument.kind == Kind::Switch);
+        last_switches.filter(|switch| !self.has(switch)).collect()
     }
 
     /// Returns what may come next. If the order is free, the required arguments are listed before the optional ones.

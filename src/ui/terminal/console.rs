@@ -15,6 +15,7 @@ use crate::ui::{
     Audience, ConsoleInput, ConsoleOutput, DirectiveSupport, Event, Input, InputKind, InputStatus, Message,
     Place, Progress, Reader, Reply, StandardInput, pager, report,
 };
+use files::UnusualSpace;
 
 /// The time after which a person sees which servers a command is waiting for.
 const STATUS_DELAY: Duration = Duration::from_secs(1);
@@ -136,6 +137,11 @@ impl Terminal {
             other => other,
         };
 
+        if let Input::Given(line) = &input
+            && let Some(space) = UnusualSpace::find(line)
+        {
+            self.show_warning(&space.to_string());
+        }
         if let (Input::Given(line), Some(editor)) = (&input, &mut self.editor) {
             if self.has_person {
                 editor.open_history();

@@ -23,12 +23,17 @@ fn a_new_password_that_is_a_slip_is_refused() {
             ends 1 'ends with blanks' co 'createUser CU dave -file saved'
             ends 1 'ends with blanks' co 'changePswd CO admin -fd 3' 3< saved
         done
+        printf '# for dave\nsecret12\n' > saved
+        ends 1 'looks like a comment' co 'createUser CU dave -file saved'
+        ends 1 'looks like a comment' co 'changePswd CO admin -fd 3' 3< saved
         fails grep dave <(co listUsers)
 
         # These set the password that they show, with which the user can then log in.
         NEW='$ADMIN_PW' co 'createUser CU u1 -env NEW'
         co 'createUser CU u2 -hpswd' '$ADMIN_PW' '$ADMIN_PW' 'createUser CU u3 $ecret123  '
         printf '\xef\xbb\xbfsecret12\r\n' > file; co 'createUser CU u4 -file file'
+        echo '#secret12' > hash; co 'createUser CU u5 -file hash' 'loginHSM CU u5 #secret12'
+        NEW='# for dave' co 'createUser CU u6 -env NEW' 'loginHSM CU u6 -file saved'
         co 'loginHSM CU u1 $ADMIN_PW' 'loginHSM CU u2 $ADMIN_PW' 'loginHSM CU u3 $ecret123' 'loginHSM CU u4 secret12'"#,
     );
 }
@@ -70,5 +75,35 @@ fn a_password_in_the_wrong_place_is_printed_nowhere() {
         done
         printf '# loginHSM CO admin s3cretPw\nlistUsers\n' > script
         ends 0 '^# loginHSM CO admin \*\*' cloudhsm_mgmt_util record --config prod script"#,
+    );
+}
+
+#[test]
+fn a_pin_in_the_place_of_a_name_is_neither_shown_nor_sent() {
+    on_lasting_cluster(
+        1,
+        r#"export CLOUDHSM_COMMAND_LOG=$PWD/commands
+        refused() { ends "$1" 'has no colon' "${@:2}"; fails grep s3cret output; }
+        pin=alice:s3cretPw
+        for line in "loginHSM CU $pin -hpswd" "loginHSM CU $pin" "createUser CU $pin crypto12" "deleteUser CU $pin" \
+            "changePswd CU $pin -env PW" "closeSessions CU $pin" "shareKey 6 $pin 1" "findAllKeys $pin 0"; do
+            refused 1 co "$line"
+            refused 1 cloudhsm_mgmt_util prod <<< "$line"
+            refused 1 cloudhsm_mgmt_util prod --output json <<< "$line"
+        done
+        for line in "loginHSM -u CU -s $pin -p crypto12" "getLoginFailureCount -u CU -s $pin"; do
+            key_mgmt_util prod <<< "$line" > output 2>&1 || :
+            grep 'has no colon' output; fails grep s3cret output
+        done
+        for line in "login --username $pin --role admin" "user delete --username=$pin --role admin"; do
+            refused 2 admin $line
+            refused 1 cloudhsm-cli --config prod interactive <<< "$line"
+        done
+        hsmd audit prod > log
+        fails grep s3cret log commands
+
+        # Elsewhere, a colon is an ordinary character.
+        kmu genSymKey -t 31 -s 32 -l a:b
+        ends 0 'setAttribute 6 3 c:d' cu 'setAttribute 6 3 c:d'"#,
     );
 }

@@ -120,6 +120,19 @@ fn an_age_counts_back_from_now() {
 }
 
 #[test]
+fn a_selection_that_cannot_match_is_refused_with_the_way_forward() {
+    let cluster = Cluster::populated(1);
+    let error =
+        |options: &str| beside(&cluster, &format!("hsmd audit cluster {options}")).with_code(2).stderr;
+    for period in ["2027-01-05 --until 2027-01-05", "7d --until 7d", "1d --until 7d --brief"] {
+        assert!(error(&format!("--since {period}")).contains("give --until the next day"), "{period}");
+    }
+    let days = "--since $(date -u -d yesterday +%F) --until $(date -u -d tomorrow +%F)";
+    assert_eq!(brief(&cluster, &format!("--user bob {days}")).len(), 1);
+    assert!(error("--key payments").contains("handle, such as 6; `listKeys LABEL`"));
+}
+
+#[test]
 fn only_a_selection_by_key_ends_with_a_note_that_use_is_not_logged() {
     let cluster = Cluster::populated(1);
     for form in ["", "--json", "--brief"] {

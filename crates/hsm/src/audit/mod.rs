@@ -12,10 +12,10 @@ mod text;
 use serde::{Deserialize, Serialize};
 
 use super::hash::sha256;
-use super::{BatchItem, Context, Event, SessionId};
+use super::{BatchItem, Context, CopiedObject, Event, SessionId, WorkOutput};
 use protocol::key::{KeyHandle, Sharing};
 use protocol::right::Right;
-use protocol::user::UserType;
+use protocol::user::{UserType, name_in_pin};
 use protocol::{Refusal, Request};
 
 #[cfg(test)]
@@ -40,7 +40,7 @@ pub struct AuditRecord {
     pub session: SessionId,
     /// The reason for rejecting the command, or `None` for success.
     pub refusal: Option<Refusal>,
-    /// The user that the command named, as it was typed.
+    /// The user that the command named, as it was typed, or whom it copied.
     pub user: Option<(UserType, String)>,
     /// The key that the command named or created. For a pair, this is the public key.
     pub key: Option<KeyHandle>,
@@ -211,8 +211,7 @@ impl Context<'_> {
         events: &[Event],
     ) -> Vec<AuditedCommand> {
         let Some(opcode) = request.opcode() else { return Vec::new() };
-        let user = request.subject().map(|(user_type, name)| (user_type, truncate_name(name)));
-        let user = user.or_else(|| self.user_logging_out(request));
+        let user = self.audited_user(request).map(|(user_type, name)| (user_type, logged_name(name)));
         let command = |BatchItem { key, refusal }: &BatchItem| AuditedCommand {
             opcode: Opcode(opcode),
             session: self.caller,
@@ -258,22 +257,32 @@ impl Context<'_> {
         Some(Shares { is_granted: share.sharing == Sharing::Share, users })
     }
 
-    /// Returns the user who is logging out, whom the request does not name.
-    fn user_logging_out(&self, request: &Request) -> Option<(UserType, String)> {
-        let Request::Logout(_) = request else { return None };
-        self.user().ok().map(|(_, user)| (user.user_type, user.name.as_str().to_owned()))
+    /// Returns the user whom a request is about. A logout and a copy have no name in the request.
+    fn audited_user<'r>(&'r self, request: &'r Request) -> Option<(UserType, &'r str)> {
+        let user = match (request, self.env.worked) {
+            (Request::Logout(_), _) => self.user().ok()?.1,
+            (Request::ExtractUser(extract), _) => self.hsm.users.get(&extract.id)?,
+            (Request::InsertUser(_), Some(WorkOutput::Unmasked(Ok(object)))) => {
+                let CopiedObject::User(copied) = &**object else { return None };
+                return Some((copied.user_type, &copied.name));
+            }
+            _ => return request.subject(),
+        };
+        Some((user.user_type, user.name.as_str()))
     }
 }
 
-/// Truncates a user name for the log, because a client can send a name of any length.
-fn truncate_name(name: &str) -> String {
+/// Returns a name as the log has it. A client can send a name of any length, or a whole PIN by mistake. For example,
+/// `alice:secret123` is logged as `alice:*`.
+fn logged_name(name: &str) -> String {
     const MAX_CHARACTERS: usize = 64;
+    let name = name_in_pin(name).map_or_else(|| name.to_owned(), |name| format!("{name}:*"));
     name.chars().take(MAX_CHARACTERS).collect()
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{AuditRecord, AuditedCommand, ChainError, KeyField, Opcode, SessionId, verify};
+    use super::{AuditRecord, AuditedCommand, ChainError, KeyField, Opcode, SessionId, logged_name, verify};
     use protocol::key::KeyHandle;
 
     /// Builds a log of key generations. A `None` field is a record as earlier releases wrote it.
@@ -305,6 +314,11 @@ mod tests {
         assert_eq!(verify(&earlier[1..]), Err(ChainError::Missing(0)));
         let renamed = AuditRecord { field: Some(KeyField::Private), ..earlier[0].clone() };
         assert_eq!(verify(&[renamed, earlier[1].clone()]), Err(ChainError::Unchained(2)));
+    }
+
+    #[test]
+    fn the_password_of_a_pin_is_not_logged_as_a_name() {
+        assert_eq!(["alice", "alice:secret:123"].map(logged_name), ["alice", "alice:*"]);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! Selects the audit records that `hsmd audit` prints.
 
+use std::sync::LazyLock;
+
 use time::format_description::well_known::{Iso8601, Rfc3339};
 use time::{Date, Duration, OffsetDateTime};
 
@@ -15,6 +17,9 @@ const UNITS: [(char, Duration); 6] = [
     ('w', Duration::WEEK),
     ('y', Duration::days(365)),
 ];
+
+/// The time from which all ages count back, so that equal ages give equal times.
+static NOW: LazyLock<OffsetDateTime> = LazyLock::new(OffsetDateTime::now_utc);
 
 /// Conditions that a record must all meet. The default selects every record.
 #[derive(Clone, Debug, Default)]
@@ -54,7 +59,7 @@ impl Selection {
 pub fn parse_time(text: &str) -> Result<u64, &'static str> {
     let date = || Date::parse(text, &Iso8601::DATE).ok().filter(|_| text.len() == "2027-01-05".len());
     let time = OffsetDateTime::parse(text, &Rfc3339).ok().or_else(|| Some(date()?.midnight().assume_utc()));
-    let time = time.or_else(|| Some(OffsetDateTime::now_utc().saturating_sub(parse_age(text)?)));
+    let time = time.or_else(|| Some(NOW.saturating_sub(parse_age(text)?)));
     let time =
         time.ok_or("expected a date, a time or an age, such as 2027-01-05, 2027-01-05T12:00:00Z, 7d or 2h")?;
     Ok(u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0))

@@ -10,6 +10,7 @@ use crate::tools::cli::approval::ApprovalOption;
 use crate::tools::cli::login::Role;
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
+use crate::tools::cli::user_name::NameParser;
 use protocol::Refusal;
 use protocol::attribute::Attribute;
 use protocol::key::Sharing;
@@ -39,7 +40,7 @@ pub(super) struct Share {
     #[command(flatten)]
     key_filter: KeyFilter,
     /// Name of the user
-    #[arg(long)]
+    #[arg(long, value_parser = NameParser)]
     username: String,
     /// Role of the user
     #[arg(long)]

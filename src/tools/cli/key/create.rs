@@ -5,6 +5,7 @@ use clap::Args;
 use super::view::{KeyView, UserNames, view};
 use crate::tools::cli::response::CliError;
 use crate::tools::cli::session::Session;
+use crate::tools::cli::user_name::NameParser;
 use crate::tools::outcome::Effect;
 use client::ops::{NewKey, Usage};
 use client::{Connection, Error};
@@ -20,7 +21,7 @@ pub(super) struct CreationOptions {
     #[arg(long)]
     session: bool,
     /// Crypto users to share the secret or private key with
-    #[arg(long, num_args = 0..)]
+    #[arg(long, num_args = 0.., value_parser = NameParser)]
     share_crypto_users: Vec<String>,
 }
 

@@ -17,6 +17,7 @@ use super::login::{Role, User, role};
 use super::password;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
+use super::user_name::NameParser;
 use crate::tools::advice::similar_user;
 use crate::tools::outcome::Effect;
 use crate::tools::{Bearing, Intent};
@@ -58,7 +59,7 @@ pub enum Command {
 #[derive(Args)]
 pub(super) struct UserOptions {
     /// User name
-    #[arg(long)]
+    #[arg(long, value_parser = NameParser)]
     pub(super) username: String,
     /// Role of the user
     #[arg(long)]
