@@ -56,9 +56,9 @@ fn every_mode_agrees_on_text_outcome_and_exit_code() {
         }
         for mode in [Mode::Typed, Mode::Burst] {
             let same = mode.run(&cluster, &lines);
-            // Only a terminal gets hints.
-            let text: String =
-                same.text.split_inclusive('\n').filter(|line| !line.starts_with("hint: ")).collect();
+            // A terminal also shows standard error, with its hints and the note after `createUser` in server mode.
+            let is_advice = |line: &str| line.starts_with("hint: ") || line.contains(" is still missing on ");
+            let text: String = same.text.split_inclusive('\n').filter(|line| !is_advice(line)).collect();
             // At a terminal the exit code is 0, because the operator has seen the failures.
             assert_eq!((text, same.code), (piped.text.clone(), 0), "{mode:?}");
         }

@@ -9,6 +9,7 @@ mod offboarding;
 mod passwords;
 mod side_effects;
 mod unattended;
+mod user_changes;
 
 use testutils::cluster::{Cluster, unused_net};
 use testutils::process::quoted;

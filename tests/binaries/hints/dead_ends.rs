@@ -59,6 +59,8 @@ fn the_copy_to_an_unlisted_member_works_as_written() {
     let hint = cluster
         .play(&format!("{login}server 1\ncreateUser CU carol crypto123\ny\nsyncUser carol 0\n"))
         .stderr;
+    // `createUser` has named the missing servers, too.
+    let hint = hint[hint.rfind("carol(CU)").unwrap()..].to_owned();
     let with_all = |script: &str| {
         run(&mut console(&[utf8(&cluster.config()), "--all-members"]), script).with_code(0).stdout
     };

@@ -76,6 +76,7 @@ fn a_complete_deletion_is_neither_repeated_nor_undone_nor_aimed_at_another_user(
         ),
     ] {
         let advice = play(&lines).stderr;
+        let (_, advice) = advice.split_once("deleteUser failed").unwrap();
         assert!(advice.contains(hint) && !advice.contains("syncUser"), "{lines}\n{advice}");
     }
 }

@@ -34,13 +34,14 @@ pub(crate) fn is_counted(terms: &Terms) -> bool {
 /// Returns whether a `hangs up after N` that is due may close the connection after the response to this request.
 ///
 /// After their prompt, `syncUser` and `syncKey` extract the user or key again, in a request that is not counted.
-/// Likewise, `setAttribute` may first read the key and its users. The author of a transcript cannot see these
-/// requests, so the fault waits for a later request.
+/// Likewise, `setAttribute` may first read the key and its users, and `syncHSM` asks servers that it does not address
+/// for their past. The author of a transcript cannot see these requests, so the fault waits for a later request.
 pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
+    use Request::{ExtractKey, ExtractUser, InspectKey, ListObstacles, ListUsers, RecallPast};
     is_counted(terms)
         || !matches!(
             request,
-            Request::ExtractUser(_) | Request::ExtractKey(_) | Request::InspectKey(_) | Request::ListUsers(_)
+            ExtractUser(_) | ExtractKey(_) | InspectKey(_) | ListUsers(_) | ListObstacles(_) | RecallPast(_)
         )
 }
 

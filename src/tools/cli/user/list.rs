@@ -23,19 +23,12 @@ pub(super) struct Row {
     username: String,
     role: &'static str,
     locked: &'static str,
-    mfa: Strategies,
-    quorum: Strategies,
+    mfa: Vec<Strategy>,
+    quorum: Vec<Strategy>,
     cluster_coverage: &'static str,
 }
 
-/// The public keys that a user has registered for MFA, or for quorum authentication. The list has at most one entry.
-#[derive(Serialize)]
-#[serde(untagged)]
-enum Strategies {
-    Same(Vec<Strategy>),
-    Inconsistent(&'static str),
-}
-
+/// A public key that a user has registered for MFA, or for quorum authentication.
 #[derive(Serialize)]
 struct Strategy {
     strategy: &'static str,
@@ -103,8 +96,8 @@ fn row(account: Account, copies: &[(usize, &UserRow)], member_count: usize) -> R
             Some(false) => "false",
             None => INCONSISTENT,
         },
-        mfa: Strategies::of(agreed_value(|user| user.second_factor)),
-        quorum: Strategies::of(agreed_value(|user| user.quorum_key)),
+        mfa: strategies(agreed_value(|user| user.second_factor)),
+        quorum: strategies(agreed_value(|user| user.quorum_key)),
         cluster_coverage: if copies.len() == member_count { "full" } else { INCONSISTENT },
         username: account.name,
     }
@@ -116,13 +109,12 @@ impl Row {
     }
 }
 
-impl Strategies {
-    /// `is_registered` is `None` if the HSMs disagree.
-    fn of(is_registered: Option<bool>) -> Self {
-        match is_registered {
-            None => Self::Inconsistent(INCONSISTENT),
-            Some(false) => Self::Same(Vec::new()),
-            Some(true) => Self::Same(vec![Strategy { strategy: "token-sign", status: "enabled" }]),
-        }
-    }
+/// Returns a list with at most one entry. `is_registered` is `None` if the HSMs disagree.
+fn strategies(is_registered: Option<bool>) -> Vec<Strategy> {
+    let status = match is_registered {
+        Some(false) => return Vec::new(),
+        Some(true) => "enabled",
+        None => INCONSISTENT,
+    };
+    vec![Strategy { strategy: "token-sign", status }]
 }

@@ -2,9 +2,11 @@
 
 use crate::tools::Bearing;
 use crate::tools::cmu::arguments::rules::{check_name, check_password, check_type};
+use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
+use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_in_server_mode};
 use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
@@ -81,6 +83,7 @@ impl Action for CreateUser {
             ..Change::new(COMMAND.name, repeat_line, verify_command)
         };
 
+        let user = UserRef::exactly(user_type, &name);
         let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         let result = match second_factor {
             None => change.run(session, operation),
@@ -88,6 +91,9 @@ impl Action for CreateUser {
                 operation.second_factor = Some(new_factor);
             }),
         };
+        if result.is_ok() {
+            warn_in_server_mode(session, &user, UserChange::Added);
+        }
         if session.tally.has_failed_only_by(Refusal::UserExists, &session.scope()) {
             session.result.bearing = Bearing::Nothing;
         }

@@ -5,14 +5,14 @@ use std::cell::Cell;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::compare::{warn_if_user_stays_locked, warn_of_other_id};
-use crate::tools::cmu::fan_out::left_behind::warn_after_sync_user;
+use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_after_user_change};
 use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
 use client::copying::User;
-use protocol::masked::InsertUser;
+use protocol::masked::{InsertOutcome, InsertUser};
 use protocol::user::{ListUsers, UserId, UserType};
 
 pub(super) static COMMAND: Command = Command {
@@ -52,7 +52,9 @@ impl Action for SyncUser {
             warn_of_other_id(session, &user, id, (route.destination, *inserted.id()));
         }
         warn_if_user_stays_locked(session, route.source, route.destination, id, &inserted);
-        warn_after_sync_user(session, route, id, &inserted);
+        let is_replaced = matches!(inserted, InsertOutcome::Replaced(_));
+        let change = if is_replaced { UserChange::NewCredentials } else { UserChange::Added };
+        warn_after_user_change(session, route, &UserRef::Id(id), change);
         Ok(())
     }
 

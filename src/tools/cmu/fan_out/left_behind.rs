@@ -1,8 +1,10 @@
-//! Names the HSMs that a copy of users has left behind.
+//! Names the HSMs that a change of users on one server has left behind.
 //!
-//! `syncUser` and `syncHSM N` copy to one server, and HSMs do not replicate users. The other HSMs of the destination's
-//! cluster therefore still lack the user, or keep an old password. A login with the new password fails on those HSMs, and
-//! five such logins lock the user out there.
+//! `syncUser` and `syncHSM N` change one server, as do `createUser` and `changePswd` in server mode. HSMs do not
+//! replicate users, so the other HSMs of that server's cluster still lack the user, or keep an old password. A login with
+//! the new password fails on those HSMs, and five such logins lock the user out there.
+//!
+//! The requests for these warnings do not count toward an injected fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,10 +15,9 @@ use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::compare::{Name, format_servers, users_of_each};
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::sdk3::format_address;
-use client::cluster::{Dial, Peers, authenticated_users, authenticated_users_uncounted, peers};
+use client::cluster::{Dial, Peers, authenticated_users_uncounted, peers};
 use protocol::compare::UserDetails;
-use protocol::masked::InsertOutcome;
-use protocol::user::{ListUsers, UserId, UserRow, UserType};
+use protocol::user::{ListUsers, UserRow, UserType};
 
 /// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
 /// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
@@ -39,13 +40,32 @@ enum Mismatch {
 /// Each entry becomes one warning.
 type ServersByMismatch = BTreeMap<(Mismatch, Vec<Name>), Vec<usize>>;
 
-/// Warns of the other HSMs of the destination's cluster that lack the user whom `syncUser` has copied, or have other
-/// credentials for that user. `id` is the user's ID on the source.
-pub(in crate::tools::cmu) fn warn_after_sync_user(
+/// What a command has done to a user on one server.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::tools::cmu) enum UserChange {
+    /// The server has got the user, or had the same user already.
+    Added,
+    NewCredentials,
+}
+
+/// In server mode, warns of the other HSMs of the selected server's cluster that lack a change of this user.
+pub(in crate::tools::cmu) fn warn_in_server_mode(
+    session: &mut Session<'_>,
+    user: &UserRef,
+    change: UserChange,
+) {
+    if let Some(number) = session.pinned {
+        warn_after_user_change(session, CopyRoute { source: number, destination: number }, user, change);
+    }
+}
+
+/// Warns of the other HSMs of the destination's cluster that lack a user of the source, or have other credentials for
+/// that user.
+pub(in crate::tools::cmu) fn warn_after_user_change(
     session: &mut Session<'_>,
     route: CopyRoute,
-    id: UserId,
-    inserted: &InsertOutcome<UserId>,
+    user: &UserRef,
+    change: UserChange,
 ) {
     if !session.wants_diagnostics() {
         return;
@@ -54,30 +74,28 @@ pub(in crate::tools::cmu) fn warn_after_sync_user(
     // The other HSMs of the destination's cluster are either `listed` in the configuration, or `unlisted`.
     let config = session.cluster.addresses();
     let Peers { mut listed, unlisted } =
-        session.watched(async |cluster| peers(cluster, &config, route.destination).await);
+        session.without_fault_count(async |cluster| peers(cluster, &config, route.destination).await);
     listed.retain(|number| *number != route.source);
     if listed.is_empty() && unlisted.is_empty() {
         return;
     }
 
-    let source_users = session.reply(route.source, ListUsers).unwrap_or_default();
-    let Some(user) = UserRef::Id(id).find(&source_users) else { return };
+    let source_users = session.reply_without_fault_count(route.source, ListUsers).unwrap_or_default();
+    let Some(user) = user.find(&source_users) else { return };
     let command = format!("syncUser {}", UserRef::naming(user, &source_users));
     let shown_user = UserRef::exactly(user.user_type, &user.name);
 
-    let dials = dials_of(session, &listed);
-    let lists = session.watched(async |_| authenticated_users(&dials, LOOK_UP_TIMEOUT).await);
     let copied = [Name::new(user.user_type, &user.name)];
-    for ((mismatch, _), servers) in find_mismatches(session, route.source, &copied, &listed, lists) {
+    for ((mismatch, _), servers) in find_mismatches(session, route.source, &copied, &listed) {
         let subject = format!("{shown_user} {}", mismatch.predicate(copied.len()));
         warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), |number| {
             format!("{command} {number}")
         });
     }
 
-    let lists = session.watched(async |_| authenticated_users(&unlisted, LOOK_UP_TIMEOUT).await);
+    let lists = session.watched(async |_| authenticated_users_uncounted(&unlisted, LOOK_UP_TIMEOUT).await);
     for (dial, users) in unlisted.iter().zip(lists) {
-        let Some(state) = state_on_unlisted_hsm(&shown_user, users.as_deref(), inserted) else { continue };
+        let Some(state) = state_on_unlisted_hsm(&shown_user, users.as_deref(), change) else { continue };
         session.console.warn(&format!(
             "{shown_user} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
              --all-members, and log in\n\
@@ -109,29 +127,24 @@ pub(in crate::tools::cmu) fn warn_after_sync_hsm(
     };
     others.retain(|number| *number != route.source && *number != route.destination);
 
-    let dials = dials_of(session, &others);
-    let lists = session.watched(async |_| authenticated_users_uncounted(&dials, LOOK_UP_TIMEOUT).await);
-    for ((mismatch, users), servers) in find_mismatches(session, route.source, covered_users, &others, lists)
-    {
+    for ((mismatch, users), servers) in find_mismatches(session, route.source, covered_users, &others) {
         let subject = format!("{} {}", format_users(&users), mismatch.predicate(users.len()));
         warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), &command_for);
     }
 }
 
-/// Returns what is needed to open a separate connection to each of these servers.
-fn dials_of(session: &Session<'_>, servers: &[usize]) -> Vec<Dial> {
-    servers.iter().filter_map(|number| Some(Dial::clone(&*session.server(*number)?.dial()))).collect()
-}
-
-/// Finds out which of `users` differ from the source on each of `servers`. `lists` has the result of each server's
-/// look-up, which is `None` if the server has not responded in time. Such a server gets no further request.
+/// Finds out which of `users` differ from the source on each of `servers`. A server that does not list its users in
+/// time gets no further request.
 fn find_mismatches(
     session: &mut Session<'_>,
     source: usize,
     users: &[Name],
     servers: &[usize],
-    lists: Vec<Option<Vec<UserRow>>>,
 ) -> ServersByMismatch {
+    let dial_of = |number: &usize| Some(Dial::clone(&*session.server(*number)?.dial()));
+    let dials = Vec::from_iter(servers.iter().filter_map(dial_of));
+    let lists = session.watched(async |_| authenticated_users_uncounted(&dials, LOOK_UP_TIMEOUT).await);
+
     // The users who have each mismatch on each server.
     let mut found: BTreeMap<(usize, Mismatch), Vec<Name>> = BTreeMap::new();
 
@@ -248,12 +261,12 @@ fn warn_of_servers(
     ));
 }
 
-/// Returns what to say of a copied user on an HSM that is not in the configuration, or `None` if no warning is due.
+/// Returns what to say of a changed user on an HSM that is not in the configuration, or `None` if no warning is due.
 /// `users` is that HSM's list, or `None` if it has not responded.
 fn state_on_unlisted_hsm(
     user: &UserRef,
     users: Option<&[UserRow]>,
-    inserted: &InsertOutcome<UserId>,
+    change: UserChange,
 ) -> Option<&'static str> {
     let Some(users) = users else { return Some("may be missing") };
     if user.find(users).is_none() {
@@ -261,5 +274,5 @@ fn state_on_unlisted_hsm(
     }
     // The console has no login on that HSM, so it cannot compare credentials. But if the destination had outdated
     // credentials, the other HSMs of its cluster probably have them, too.
-    matches!(inserted, InsertOutcome::Replaced(_)).then_some("may have other credentials")
+    (change == UserChange::NewCredentials).then_some("may have other credentials")
 }
