@@ -55,8 +55,8 @@ fn differences_exit_with_4_and_are_reported() {
     let _daemon = cluster.run();
     let change = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{CREATE}\ny\nexit\n");
     let session = cluster.play(&format!("{change}compareHSM\n")).with_code(4);
-    let advice =
-        "You must choose the source, the server whose users and keys are right: compareHSM <source-server>\n";
+    let advice = "alice(CU) is still missing on server 1: syncUser alice 1\n\
+         You must choose the source, the server whose users and keys are right: compareHSM <source-server>\n";
     assert_eq!(session.stderr, format!("{advice}stdin:6: compareHSM found differences\n"));
 }
 
