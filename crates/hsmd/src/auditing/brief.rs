@@ -44,7 +44,11 @@ pub fn describe(event: &Event, hsms: &[String]) -> String {
 /// Formats a time in the form that `--since` takes, such as `2027-01-05T12:00:00Z`.
 fn time(micros: u64) -> String {
     let seconds = Duration::seconds(i64::try_from(micros / 1_000_000).unwrap_or(i64::MAX));
-    OffsetDateTime::UNIX_EPOCH.saturating_add(seconds).format(&Rfc3339).unwrap_or_default()
+    OffsetDateTime::UNIX_EPOCH
+        .saturating_add(seconds)
+        .truncate_to_second()
+        .format(&Rfc3339)
+        .unwrap_or_default()
 }
 
 /// A client may send any name, so the name is escaped.

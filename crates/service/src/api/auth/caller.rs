@@ -42,7 +42,7 @@ pub fn can_identify_callers(listener: SocketAddr) -> bool {
 /// Returns whether other users appear under this user's ID. In a user namespace, Linux shows every user whom the
 /// namespace does not map as the *overflow user*, who is usually `nobody`.
 fn stands_for_unmapped_users(user: Uid) -> bool {
-    let read = |path| String::from_utf8(files::read(path, limit::CONFIG).ok()?).ok();
+    let read = |path| String::from_utf8(files::read_regular(path, limit::CONFIG).ok()?).ok();
     let setting = read("/proc/sys/kernel/overflowuid").unwrap_or_default();
     let overflow_user = setting.trim().parse().unwrap_or(DEFAULT_OVERFLOW_USER);
     // A kernel without user namespaces has no map.
