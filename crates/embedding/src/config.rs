@@ -23,7 +23,7 @@ pub enum SetupError {
     #[error("{0}; the variable {VARIABLE} can name a different configuration")]
     Config(#[from] ConfigError),
     /// The CA certificate is missing or invalid.
-    #[error("{0}{remedy}", remedy = ca_remedy(.0))]
+    #[error("{0}{remedy}", remedy = .0.remedy().map_or_default(|remedy| format!("; {remedy}")))]
     Anchor(#[from] AnchorError),
     /// The client certificate or its key is missing or invalid.
     #[error(transparent)]
@@ -61,10 +61,4 @@ pub fn settings(cluster: &Pkcs11Cluster) -> Result<Settings, SetupError> {
         seed.owner = Owner::Known(seed.anchor()?);
     }
     Ok(settings)
-}
-
-/// The message for a missing CA certificate is AWS's, and names no path. Returns the advice to append to that message.
-fn ca_remedy(error: &AnchorError) -> String {
-    let AnchorError::Missing(path) = error else { return String::new() };
-    format!("; copy the cluster's customerCA.crt to {}", path.display())
 }

@@ -39,6 +39,19 @@ pub enum AnchorError {
     TooLong(PathBuf, usize),
 }
 
+impl AnchorError {
+    /// Returns advice if the file is missing. The error's own message is that of AWS's tool, which names no path.
+    #[must_use]
+    pub fn remedy(&self) -> Option<String> {
+        let Self::Missing(path) = self else { return None };
+        Some(if files::is_unexpanded(path) {
+            format!("{}: {}", path.display(), files::TILDE_HINT)
+        } else {
+            format!("copy the cluster's customerCA.crt to {}", path.display())
+        })
+    }
+}
+
 impl Anchor {
     /// Reads `customerCA.crt`.
     ///

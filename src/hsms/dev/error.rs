@@ -34,7 +34,7 @@ pub enum DevError {
     #[error(transparent)]
     Identity(#[from] PemError),
     /// The cluster's CA certificate cannot be used.
-    #[error("{0}{remedy}", remedy = ca_remedy(.0))]
+    #[error("{0}{remedy}", remedy = .0.remedy().map_or_default(|remedy| format!("; {remedy}")))]
     Anchor(#[from] AnchorError),
     /// The directory cannot be shared with other programs.
     #[error("{path}: {error}", path = .0.display(), error = os_error_text(.1))]
@@ -71,10 +71,4 @@ impl DevError {
             error => Self::Run(hsm.to_owned(), error),
         }
     }
-}
-
-/// The message for a missing CA certificate is AWS's, and names no path. Returns the advice to append to that message.
-fn ca_remedy(error: &AnchorError) -> String {
-    let AnchorError::Missing(path) = error else { return String::new() };
-    format!("; copy the cluster's customerCA.crt to {}", path.display())
 }

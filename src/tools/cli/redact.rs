@@ -73,7 +73,8 @@ pub(super) fn without_secrets(line: &str) -> String {
         if visible == WHOLE_WORD && !is_password_option(text) {
             kept.push(text);
         } else if shown_of_name(text) == Some(visible) {
-            kept.extend(name_in_pin(text));
+            // The closing quotation mark went with the password.
+            kept.extend(name_in_pin(text.trim_start_matches(['"', '\''])));
         }
     }
     kept.join(" ")
@@ -128,7 +129,8 @@ fn visible_length(word: &str, before: Option<&str>) -> usize {
             return length;
         }
     }
-    let is_name = before == Some("--username") || word.starts_with("--username=");
+    let is_name =
+        matches!(before, Some("--username" | "--share-crypto-users")) || word.starts_with("--username=");
     shown_of_name(word).filter(|_| is_name).unwrap_or(WHOLE_WORD)
 }
 

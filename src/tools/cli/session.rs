@@ -128,6 +128,13 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
+    /// Returns the end of a command line that selects the current cluster again, such as ` --cluster-id dr`. It is empty
+    /// if there is only one cluster.
+    pub(super) fn cluster_option(&self) -> String {
+        let id = self.current.id.as_ref().filter(|_| !self.others.is_empty());
+        id.map_or_default(|id| format!(" --cluster-id {id}"))
+    }
+
     /// Selects the cluster of the next command. `None` selects the default cluster, or the only one.
     ///
     /// # Errors

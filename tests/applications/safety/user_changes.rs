@@ -15,9 +15,6 @@ fn a_change_in_server_mode_names_the_members_that_lack_it() {
             fails grep missing output
             follow $name
         done
-        co 'server 2' 'changePswd CU dave crypto34' 2> notes
-        grep '^dave(CU) still has other credentials on servers 0,1;' notes
-        follow dave
 
         # There is no note if all members have the change.
         co 'server 0' 'createUser CU fred crypto12' 'server 1' 'createUser CU fred crypto12'

@@ -119,12 +119,11 @@ impl Attempt {
 }
 
 impl Limitation {
-    /// Returns advice if the CA certificate is missing. The error's own message is that of AWS's tool, which does not
-    /// name the path.
+    /// Returns advice if the CA certificate is missing.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
-        let Self::NoAnchor(AnchorError::Missing(path)) = self else { return None };
-        Some(format!("copy the cluster's customerCA.crt to {}", path.display()))
+        let Self::NoAnchor(error) = self else { return None };
+        error.remedy()
     }
 }
 

@@ -44,7 +44,8 @@ impl Delete {
             }
         });
         if matches!(deleted, Err(Error::Refused(refusal)) if may_hide_obstacles(refusal)) {
-            self.hint_at_obstacles(session, reset_credentials(&self.user.username, found.values().flatten()));
+            let take_over = reset_credentials(&self.user.username, found.values().flatten());
+            self.hint_at_obstacles(session, take_over + &session.cluster_option());
         }
         deleted.map_err(|error| session.describe(error, &[]))?;
         success(self.user.shown())

@@ -4,11 +4,9 @@ use crate::tools::Bearing;
 use crate::tools::cmu::advice::second_factors::note_second_factor;
 use crate::tools::cmu::advice::steps::{is_user, suitable_user};
 use crate::tools::cmu::arguments::rules::{check_password, check_type};
-use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_in_server_mode};
 use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
@@ -43,11 +41,7 @@ struct ChangePswd(Credentials);
 impl Action for ChangePswd {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let preco = (UserType::parse(&self.0.type_word) == UserType::PreCo).then(|| self.0.name.clone());
-        let user = UserRef::exactly(UserType::parse(&self.0.type_word), &self.0.name);
         let result = self.change(session);
-        if result.is_ok() {
-            warn_in_server_mode(session, &user, UserChange::NewCredentials);
-        }
         if result.is_err() && preco.is_some_and(|name| is_activated(session, &name)) {
             session.result.bearing = Bearing::Nothing;
         }

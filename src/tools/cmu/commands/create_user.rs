@@ -6,7 +6,7 @@ use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
-use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_in_server_mode};
+use crate::tools::cmu::fan_out::left_behind::warn_in_server_mode;
 use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
 use crate::tools::grammar::Permission;
@@ -92,7 +92,7 @@ impl Action for CreateUser {
             }),
         };
         if result.is_ok() {
-            warn_in_server_mode(session, &user, UserChange::Added);
+            warn_in_server_mode(session, &user);
         }
         if session.tally.has_failed_only_by(Refusal::UserExists, &session.scope()) {
             session.result.bearing = Bearing::Nothing;

@@ -48,14 +48,12 @@ pub(in crate::tools::cmu) enum UserChange {
     NewCredentials,
 }
 
-/// In server mode, warns of the other HSMs of the selected server's cluster that lack a change of this user.
-pub(in crate::tools::cmu) fn warn_in_server_mode(
-    session: &mut Session<'_>,
-    user: &UserRef,
-    change: UserChange,
-) {
+/// In server mode, warns of the other HSMs of the selected server's cluster that lack a new user. The selected server
+/// is both the one that has got the user, and the source of the advised copies.
+pub(in crate::tools::cmu) fn warn_in_server_mode(session: &mut Session<'_>, user: &UserRef) {
     if let Some(number) = session.pinned {
-        warn_after_user_change(session, CopyRoute { source: number, destination: number }, user, change);
+        let route = CopyRoute { source: number, destination: number };
+        warn_after_user_change(session, route, user, UserChange::Added);
     }
 }
 
