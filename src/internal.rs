@@ -34,7 +34,7 @@ pub mod grammar {
 
 pub mod cmu {
     pub use crate::tools::cmu::{
-        COMMANDS, Caution, OnRefusal, Session, Unreachable, page, permission_lines, start_up, successor_line,
+        COMMANDS, Caution, OnRefusal, Session, Unreachable, page, permission_lines, start_up,
     };
 }
 

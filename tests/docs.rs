@@ -30,7 +30,7 @@ fn the_cmu_reference_is_current() {
         let page = cmu::page(command);
         // Nobody looks for an equivalent of the commands that only move between servers.
         match command.name {
-            "exit" | "info" | "server" => page.replace(&cmu::successor_line(command.name), ""),
+            "info" | "server" => page.replace(&command.successor.to_string(), ""),
             "registerQuorumPubKey" => with_keys_unique_by_role(&page),
             _ => page,
         }
@@ -51,7 +51,7 @@ fn the_kmu_reference_is_current() {
     let commands = pages(kmu::COMMANDS, |command| {
         let page = kmu::page(command);
         let demands = cmu::permission_lines(command.permission);
-        let today = cmu::successor_line(command.name);
+        let today = command.successor;
         format!("{}\n\nExample: {}\n{demands}{today}", page.trim_end(), command.example)
     });
     check_below("docs/reference/key_mgmt_util.md", &commands);

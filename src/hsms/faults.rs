@@ -4,16 +4,12 @@
 //! *taken* when a new key or user gets it. A test is told about each fault that never fires, and each number that is
 //! never taken.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
-use std::{fmt, mem, process};
+use std::{fmt, process};
 
 use super::{Clusters, ClustersError};
 use crate::tools::Tool;
-use crate::ui;
-use files::shell_argument;
 use hsm::Choice;
-use hsmd::faults::{self, ConnectionFault, FaultId, FaultKind, FaultSpec, Injector};
+use hsmd::faults::{self, FaultId, FaultKind, FaultSpec, Injector};
 
 /// An injected fault, which fires only if a request or a connection triggers it.
 pub(super) struct InjectedFault {
@@ -47,54 +43,6 @@ impl fmt::Display for Unused {
             Self::Fault(fault) => fault.fmt(f),
             Self::Number(choice) => choice.fmt(f),
         }
-    }
-}
-
-/// The faults that directives have left in effect on a lasting cluster, where they outlive the program.
-#[derive(Default)]
-pub(crate) struct StandingFaults {
-    directory: PathBuf,
-    /// The servers with a fault that `is back` ends.
-    servers: BTreeSet<usize>,
-    is_clock_ahead: bool,
-}
-
-impl StandingFaults {
-    /// Takes note of the faults that a program has injected or ended.
-    pub(crate) fn update_from(&mut self, clusters: &Clusters) {
-        match &clusters.directory {
-            Some(directory) if clusters.kind.is_lasting() => self.directory.clone_from(directory),
-            Some(_) | None => return,
-        }
-
-        // The servers of a clone come last, and end with the program.
-        let lasting_count =
-            clusters.injectors.borrow().len().saturating_sub(clusters.clone_size().unwrap_or_default());
-        for InjectedFault { fault, .. } in clusters.injected.borrow().iter() {
-            let is_affected = |server: &usize| fault.server.is_none_or(|number| number == *server);
-            match fault.what {
-                FaultKind::Connection(ConnectionFault::Open) => {
-                    self.servers.retain(|server| !is_affected(server));
-                }
-                FaultKind::Connection(_) | FaultKind::Fault(..) | FaultKind::Condition(_) => {
-                    self.servers.extend((0..lasting_count).filter(is_affected));
-                }
-                FaultKind::ClockAhead(_) => self.is_clock_ahead = true,
-                FaultKind::Restarts | FaultKind::Lacks(_) => {}
-            }
-        }
-    }
-
-    /// Returns how to end each fault, and forgets the faults.
-    pub(crate) fn take_remedies(&mut self) -> Vec<String> {
-        let Self { directory, servers, is_clock_ahead } = mem::take(self);
-        let directory = shell_argument(directory);
-        let remedy = |server| format!("`hsmd fault {directory} server {server} is back` ends it");
-        let mut remedies: Vec<_> = servers.iter().map(remedy).collect();
-        if is_clock_ahead {
-            remedies.push("restart hsmd to set the clock right".to_owned());
-        }
-        remedies
     }
 }
 
@@ -151,16 +99,7 @@ impl Clusters {
         // `key_mgmt_util`, because those tools keep their connections, and so may never meet it.
         let keeps_connections = matches!(tool, Some(Tool::Cmu | Tool::Kmu));
         let is_watched = keeps_connections || !matches!(fault.what, FaultKind::Connection(_));
-        let servers = faults::inject_and_report_loss(
-            &self.injectors.borrow(),
-            fault,
-            is_watched.then_some(id),
-            |loss| {
-                if self.kind.is_lasting() && !files::rehearsal::is_active() {
-                    ui::report(&ui::make_safe_for_expect(&format!("warning: {loss}")));
-                }
-            },
-        )?;
+        let servers = faults::inject(&self.injectors.borrow(), fault, is_watched.then_some(id))?;
         injected.push(InjectedFault { id, fault: fault.clone(), servers });
         Ok(())
     }

@@ -2,8 +2,7 @@
 //!
 //! A *development cluster* is one whose HSMs run inside a program, as they do with `--dev` or `hsmd exec`. A *test
 //! cluster* is a development cluster that this program has started or joined, or the one that `hsmd exec` provides to
-//! this program through a configuration file. Only a test cluster, or a lasting cluster that the user names in
-//! `CLOUDHSM_CLUSTER_DIR`, can get these:
+//! this program through a configuration file. Only a test cluster can get these:
 //!
 //! * a *clone*, which is a second cluster that is created from a backup of the first;
 //! * *faults* of its HSMs, as in `server 1 dies after 2`.
@@ -34,7 +33,7 @@ use hsmd::faults::Injector;
 use hsmd::provisioning::backup::Backup;
 
 pub(crate) use error::ClustersError;
-pub(crate) use faults::{StandingFaults, Unused};
+pub(crate) use faults::Unused;
 pub(crate) use kind::{ClusterKind, Lifetime};
 pub(crate) use programs::{EXEC_APPLICATIONS_CONFIG, EXEC_CONSOLE_CONFIG};
 pub use start::{ClusterPlan, Storage};

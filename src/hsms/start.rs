@@ -10,8 +10,9 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent, temporary_sockets};
 use super::{ClusterKind, Clusters, ClustersError, Lifetime};
 use client::cluster::Dial;
-use files::Protection;
+use files::config::Home;
 use files::layout::{CLONE_DIRECTORY, CLUSTER_VARIABLE};
+use files::{ExecCluster, Protection};
 use hsmd::engine::Violations;
 use hsmd::faults::Injector;
 
@@ -52,8 +53,8 @@ impl Clusters {
     /// Stands for the HSMs of a configuration file.
     ///
     /// These HSMs may be a production cluster, which a script's faults must never reach. So they support directives
-    /// only if the file is in the directory that `CLOUDHSM_CLUSTER_DIR` names. `hsmd exec` sets that variable to the
-    /// directory of its test cluster.
+    /// only if the file is in the directory of the temporary cluster that `hsmd exec` has named in
+    /// `CLOUDHSM_CLUSTER_DIR`.
     #[must_use]
     pub(crate) fn configured(config: &Path, dials: Vec<Dial>) -> Self {
         // A rehearsal has injectors of its own.
@@ -63,10 +64,7 @@ impl Clusters {
         // Directives need an injector of faults for every server of the configuration.
         if let Some(injectors) = injectors.filter(|injectors| injectors.len() >= clusters.dials.len()) {
             clusters.injectors = injectors.into();
-            clusters.kind = ClusterKind {
-                lifetime: lifetime_in(directory.as_deref(), Lifetime::Lasting),
-                accepts_directives: true,
-            };
+            clusters.kind = ClusterKind { lifetime: Lifetime::Exec, accepts_directives: true };
             clusters.directory = directory;
         }
         clusters
@@ -118,26 +116,29 @@ impl Clusters {
             }
         }
 
-        let unless_exec = if clusters.directory.is_some() { Lifetime::DevDir } else { Lifetime::Program };
-        clusters.kind = ClusterKind {
-            lifetime: lifetime_in(clusters.directory.as_deref(), unless_exec),
-            accepts_directives: true,
+        // `--dev-dir` may name the directory of `hsmd exec`, too.
+        let lifetime = match &clusters.directory {
+            None => Lifetime::Program,
+            Some(directory) if temporary_parent(directory).is_some() => Lifetime::Exec,
+            Some(_) => Lifetime::DevDir,
         };
+        clusters.kind = ClusterKind { lifetime, accepts_directives: true };
         dev.set_numbering(&clusters.numbering());
         clusters.dev = Some(dev);
         Ok(clusters)
     }
 }
 
-/// Returns [`Lifetime::Exec`] if the directory is that of `hsmd exec`, which `--dev-dir` may name, too.
-fn lifetime_in(directory: Option<&Path>, otherwise: Lifetime) -> Lifetime {
-    if directory.and_then(temporary_parent).is_some() { Lifetime::Exec } else { otherwise }
-}
-
 /// Returns whether these are the HSMs of the `hsmd exec` under which this program runs, or of their clone. A script may
 /// have installed or copied their configuration.
 pub(super) fn are_of_exec(dials: &[Dial]) -> bool {
-    let Some(directory) = test_directory() else { return false };
+    let has_lost_variables = dials.iter().any(|dial| dial.home == Some(Home::AncestorsTestCluster));
+    let directory = if has_lost_variables {
+        ExecCluster::of_ancestor().and_then(|it| it.directory)
+    } else {
+        test_directory()
+    };
+    let Some(directory) = directory else { return false };
     let sockets = [directory.join(CLONE_DIRECTORY), directory]
         .map(|it| temporary_sockets(&it).unwrap_or_default())
         .concat();
@@ -162,14 +163,17 @@ fn raise_file_limit(storage: &Storage) {
     }
 }
 
-/// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if the configuration file lies in that directory.
+/// Returns the [`test_directory`], if the configuration file lies in that directory.
 fn test_directory_of(config: &Path) -> Option<PathBuf> {
     let config = config.canonicalize().ok()?;
     test_directory().filter(|directory| config.parent() == Some(directory))
 }
 
+/// Returns the directory that `CLOUDHSM_CLUSTER_DIR` names, if its cluster is temporary. A user may have set the variable
+/// for `hsmd fault` on a lasting cluster.
 fn test_directory() -> Option<PathBuf> {
-    Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()
+    let directory = Path::new(&env::var_os(CLUSTER_VARIABLE)?).canonicalize().ok()?;
+    temporary_parent(&directory).is_some().then_some(directory)
 }
 
 /// Returns the policy for writing files, which depends on the variables of `hsmd exec`.

@@ -230,7 +230,7 @@ fn run_single(session: &mut Session<'_>, command: Command, words: &[OsString]) -
 
     session.console.notify(ui::Event::CommandBegins);
     let outcome = match session.log_in_for(&command, None) {
-        Ok(()) => session.run_command(None, command),
+        Ok(()) => session.run_single(command),
         Err(failure) => session.fail(failure),
     };
     session.disconnect();

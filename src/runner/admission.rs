@@ -78,7 +78,7 @@ impl Runner {
         DirectiveSupport {
             summary: help::summary(),
             complete: Rc::new(move |text| help::complete(text, servers())),
-            accepts_all: self.clusters.kind.accepts_directives,
+            accepts_all: self.clusters.kind.is_for_tests(),
             is_session_start: Directive::is_session_start,
         }
     }

@@ -23,7 +23,7 @@ pub(crate) enum EndCause {
     /// The input has ended, or the observer has seen enough.
     Input,
     Quit,
-    /// A command has failed under `--on-error stop`.
+    /// A command has failed under `--on-error stop`, or a login has failed where the lines may only read.
     Failure,
 }
 
@@ -55,6 +55,9 @@ pub(crate) fn run_commands(
 
     let mut status = SessionStatus::AllDone;
     let cause = loop {
+        if guard.has_ended_run() {
+            break EndCause::Failure;
+        }
         let Some(result) = read_and_run(session, guard) else { break EndCause::Input };
         let CommandResult { outcome, hint_at_stop, .. } = result;
         let console = session.console();
@@ -96,9 +99,7 @@ fn read_and_run(session: &mut dyn Session, guard: &Guard) -> Option<CommandResul
             note_progress(session.console(), Progress::begin_command);
             session.skip_line();
             // Whoever abandons a line with Ctrl-C knows that it has not run.
-            let bearing = status
-                .rejected
-                .map_or(Bearing::Nothing, |line| Bearing::of_unknown(line.expose(), &[], true));
+            let bearing = if status.rejected.is_some() { Bearing::Changes } else { Bearing::Nothing };
             (CommandResult { outcome: Outcome::Failed, bearing, ..CommandResult::default() }, "…".to_owned())
         }
         Input::Ended => return None,

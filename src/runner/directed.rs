@@ -2,9 +2,7 @@
 //!
 //! A directive may arrive at any prompt, also within a command, which knows nothing of directives.
 
-use std::collections::VecDeque;
-
-use super::{Directive, Guard, Impact};
+use super::Guard;
 use crate::ui::{
     Audience, Below, Console, ConsoleInput, ConsoleOutput, DirectiveLine, Event, Input, InputKind,
     InputStatus, Message, Place, Progress, Reply,
@@ -24,28 +22,11 @@ pub(crate) struct Directed<'c, D> {
     source: &'c mut dyn Console,
     director: D,
     guard: Guard,
-    /// The directives that wait until the current command has ended.
-    pub(crate) postponed: VecDeque<DirectiveLine>,
 }
 
 impl<'c, D: Director> Directed<'c, D> {
     pub(crate) fn new(source: &'c mut dyn Console, director: D, guard: Guard) -> Self {
-        Self { source, director, guard, postponed: VecDeque::new() }
-    }
-
-    /// Returns whether a directive at a command's prompt must wait for that command's result.
-    ///
-    /// If the prompt gets no answer, the command is likely to fail, and no deletion may follow that failure. A set-up
-    /// below a postponed deletion waits too, because it may rely on the deletion, as by creating the user again.
-    fn must_wait(&self, DirectiveLine { text, below, .. }: &DirectiveLine) -> bool {
-        let impact = Directive::impact_of(text);
-        if self.postponed.is_empty() {
-            matches!(below, Below::Other | Below::End)
-                && self.guard.policy().is_protective()
-                && impact == Impact::Deletes
-        } else {
-            matches!(impact, Impact::Deletes | Impact::Prepares)
-        }
+        Self { source, director, guard }
     }
 
     fn run(&mut self, directive: &DirectiveLine) {
@@ -64,16 +45,10 @@ impl<D: Director> ConsoleInput for Directed<'_, D> {
     fn read(&mut self, prompt: &str, kind: InputKind<'_>) -> Reply {
         let is_between_commands = matches!(kind, InputKind::Command { .. } | InputKind::NextSession);
         while !self.director.has_halted() {
-            let postponed = if is_between_commands { self.postponed.pop_front() } else { None };
-            let directive = match postponed.map_or_else(|| self.source.read(prompt, kind), Reply::Directive) {
+            let directive = match self.source.read(prompt, kind) {
                 Reply::Directive(directive) => directive,
                 reply => return reply,
             };
-            if !is_between_commands && self.must_wait(&directive) {
-                self.postponed.push_back(directive);
-                continue;
-            }
-
             self.run(&directive);
             // A typed directive counts as a comment, so that the next prompt shows the session's new state.
             if is_between_commands && directive.below == Below::Unknown {

@@ -42,7 +42,7 @@ pub(crate) use directed::{Directed, Director};
 pub(crate) use directive::{Action, Directive, Impact, Needs, REHEARSE, directive};
 pub(crate) use error::{DirectiveError, RunnerError};
 pub(crate) use file::{ShownFile, is_encoded};
-pub(crate) use guard::Guard;
+pub(crate) use guard::{Guard, ONLY_READS};
 pub(crate) use help::{FAULTS, page as directive_help, summary as directive_summary};
 pub use options::SessionOptions;
 pub(crate) use options::{SessionArguments, TerminalArguments};
@@ -53,7 +53,7 @@ pub use setup::Setup;
 pub use start::Preparation;
 pub(crate) use status::{SessionStatus, code};
 pub use stop::OnError;
-pub(crate) use stop::{CheckMode, Decision, Hazard, Policy};
+pub(crate) use stop::{Decision, Hazard, Policy};
 
 /// Starts the sessions of a program or a file, and runs the directives between and within them.
 pub struct Runner {
@@ -88,14 +88,13 @@ impl Runner {
         }
     }
 
-    /// Returns the policy of the cluster and the command line, for a script or for a file of `check`.
-    pub(crate) fn policy(&self, check: Option<CheckMode>) -> Policy {
-        let stated = self.directive_options.get().on_error;
+    /// Returns the policy of the cluster and the command line.
+    pub(crate) fn policy(&self) -> Policy {
         Policy {
             lifetime: self.clusters.kind.lifetime,
             given: self.environment.arguments.on_error,
-            stated,
-            check,
+            stated: self.directive_options.get().on_error,
+            only_reads: false,
         }
     }
 
@@ -115,6 +114,9 @@ impl Runner {
     /// Carries out a directive, apart from starting the session that it may ask for. Returns what a person should be
     /// told about it.
     fn carry_out(&self, directive: &Directive<'_>) -> Result<Option<String>, RunnerError> {
+        if directive.is_passed_over_on(self.clusters.kind) {
+            return Ok(None);
+        }
         self.admit(directive)?;
         match &directive.action {
             Action::Fault(fault) => {

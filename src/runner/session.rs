@@ -16,7 +16,7 @@ use std::sync::{Arc, OnceLock};
 
 use tokio::runtime::Builder;
 
-use super::{Runner, RunnerError, SessionArguments, SessionOptions, startup_failure};
+use super::{Guard, Hazard, Runner, RunnerError, SessionArguments, SessionOptions, startup_failure};
 use crate::hsms::Site;
 use crate::tools::cmu::Unreachable;
 use crate::tools::outcome::CommandResult;
@@ -90,6 +90,7 @@ pub(super) struct Sites {
     pub(super) original: Vec<Dial>,
     pub(super) clone: Option<Vec<Dial>>,
     pub(super) environment: Environment,
+    pub(super) guard: Guard,
 }
 
 impl Runner {
@@ -150,7 +151,7 @@ impl Runner {
         options: SessionOptions,
         pin: PinUse,
     ) -> bool {
-        session.start_up(&self.environment, options.unreachable, pin)
+        session.start_up(&self.environment, &self.guard, options.unreachable, pin)
     }
 
     /// Returns the options of the next session. `#! options` takes precedence over the command line, and the command
@@ -200,6 +201,7 @@ impl Runner {
             original: self.clusters.dials.clone(),
             clone: self.clusters.clone.get().map(|dev| dev.dials.clone()),
             environment: Environment { arguments: self.arguments(), ..self.environment.clone() },
+            guard: self.guard.clone(),
         }
     }
 }
@@ -214,7 +216,7 @@ impl Sites {
         work: impl FnOnce(Option<&mut dyn Session>) -> T,
     ) -> Result<T, RunnerError> {
         let mut session = self.open(target, console, options)?;
-        let has_started = session.start_up(&self.environment, options.unreachable, pin);
+        let has_started = session.start_up(&self.environment, &self.guard, options.unreachable, pin);
         Ok(work(has_started.then(|| session.shell())))
     }
 
@@ -326,14 +328,20 @@ impl<'a> ToolSession<'a> {
         }
     }
 
-    fn start_up(&mut self, environment: &Environment, unreachable: Unreachable, pin: PinUse) -> bool {
+    fn start_up(
+        &mut self,
+        environment: &Environment,
+        guard: &Guard,
+        unreachable: Unreachable,
+        pin: PinUse,
+    ) -> bool {
         let (has_started, tool, cluster) = match self {
             Self::Cmu(session) => {
                 (cmu::start_up(session, environment.sets_e2e, unreachable), Tool::Cmu, &session.cluster)
             }
             Self::Kmu(session) => (kmu::start_up(session), Tool::Kmu, &session.cluster),
             Self::Cli(session) => {
-                use_pin(session, pin);
+                use_pin(session, guard, pin);
                 return true;
             }
         };
@@ -348,7 +356,7 @@ impl<'a> ToolSession<'a> {
     }
 }
 
-fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
+fn use_pin(session: &mut cli::Session<'_>, guard: &Guard, pin: PinUse) {
     match pin {
         PinUse::Ignored => {}
         PinUse::ForLogin => session.takes_pin = true,
@@ -356,6 +364,7 @@ fn use_pin(session: &mut cli::Session<'_>, pin: PinUse) {
             // The variables' names have no prefix, and the login is for the default cluster.
             if let Err(failure) = session.log_in_by_environment("", None) {
                 ui::report(&format!("CLOUDHSM_PIN: {failure}"));
+                guard.note_typed(Hazard::Login, "CLOUDHSM_PIN".to_owned());
             }
             // Discard the login's result, which would otherwise count as the first command's.
             session.result = CommandResult::default();

@@ -67,7 +67,7 @@ impl Program<'_> {
         runner.environment.arguments = self.arguments;
         runner.environment.interrupt = self.interrupt.clone();
         runner.environment.directory = self.script_directory;
-        runner.guard = Guard::new(runner.policy(None));
+        runner.guard = Guard::new(runner.policy());
         let mut end_report = EndReport::new(own_tool, console.as_ref());
 
         // `Piped` runs the directives in the input, which need not be a pipe. It calls the closure for each session.

@@ -10,7 +10,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{self, JoinHandle};
 
 use super::session::Sites;
-use super::{Environment, OnError, PinUse, Runner, RunnerError, SessionOptions, SessionStatus};
+use super::{Environment, Guard, OnError, PinUse, Runner, RunnerError, SessionOptions, SessionStatus};
 use crate::runner;
 use crate::tools::cmu::Caution;
 use crate::tools::outcome::{CommandError, CommandResult, Effect};
@@ -58,6 +58,7 @@ impl SetupSession {
             original: runner.clusters.dials.clone(),
             clone: None,
             environment: Environment::default(),
+            guard: Guard::default(),
         };
         // A `Protection` is the policy for the files that a thread writes. The new thread gets the policy that would
         // hold on this thread under the runner's protection.

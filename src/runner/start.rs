@@ -3,7 +3,6 @@
 //! A [`ClusterPlan`] describes the HSMs to start. A [`Preparation`] adds users and keys, a clone, and faults. The
 //! result is a [`Runner`], which runs *directives*: lines of a script that begin with `#!`, such as `#! cluster 2`.
 
-use std::env;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,7 +16,6 @@ use crate::hsms::dev::TypeArguments;
 use crate::hsms::{ClusterPlan, Clusters, Lifetime, Storage};
 use crate::ui;
 use client::cluster::Dial;
-use files::layout::CLUSTER_VARIABLE;
 use hsmd::engine::Violations;
 use hsmd::faults::FaultSpec;
 
@@ -156,10 +154,10 @@ impl Runner {
 
     /// Returns a runner for the HSMs of a configuration file.
     pub(crate) fn configured(config: &Path, dials: Vec<Dial>) -> Self {
-        // If no test cluster is named, the next run finds the same HSMs, with the keys that they have now.
-        let is_named = env::var_os(CLUSTER_VARIABLE).is_some();
-        let origins = if is_named { Origins::default() } else { Origins::new(NextRun::SameCluster) };
-        Self::new(Clusters::configured(config, dials), origins)
+        let clusters = Clusters::configured(config, dials);
+        // Outside `hsmd exec`, the next run finds the same HSMs, with the keys that they have now.
+        let next_run = if clusters.kind.is_lasting() { NextRun::SameCluster } else { NextRun::Unknown };
+        Self::new(clusters, Origins::new(next_run))
     }
 
     /// Starts or joins the HSMs of a plan, without preparing them.

@@ -15,15 +15,6 @@ pub enum OnError {
     Continue,
 }
 
-/// What `check` or `record` does with output that differs from the file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum CheckMode {
-    Check,
-    Update,
-    /// An update that also accepts commands which newly fail, even for lack of an answer.
-    AcceptFailures,
-}
-
 /// The circumstances of a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Policy {
@@ -32,8 +23,8 @@ pub(crate) struct Policy {
     pub(crate) given: Option<OnError>,
     /// The `--on-error` of the file's `#! options`.
     pub(crate) stated: Option<OnError>,
-    /// `None` unless the lines are those of `check` or `record`.
-    pub(crate) check: Option<CheckMode>,
+    /// Whether the lines may only read, as those of `check` and `record` may on a lasting cluster. No option lifts that.
+    pub(crate) only_reads: bool,
 }
 
 /// Something that has gone wrong above a step.
@@ -47,20 +38,10 @@ pub(crate) enum Hazard {
     Login,
     /// Such a failure of `server` or `exit`, after which commands go to the wrong servers.
     Selection,
-    /// Whatever has held back deletions in an earlier file of the run.
-    EarlierFile,
-    /// A line was not run.
+    /// An unknown command, or a `quit` that has failed. Its author may have meant anything, even that the script ends.
+    Misunderstanding,
+    /// A `quit` has left out a line.
     LeftOut,
-    /// A new key has another handle than the file shows.
-    OtherHandle,
-    /// A command has printed something where the file has no output.
-    NewOutput,
-    /// A command has printed something else than the file has.
-    Difference,
-    /// A command fails where the file shows a success, or the reverse.
-    Regression,
-    /// The file has got a warning, so it can neither pass nor be updated.
-    Warning,
     /// A line at a terminal has demanded a rehearsal, and the run is real. In a script, that line ends the script.
     Demand,
 }
@@ -77,43 +58,30 @@ pub(crate) enum Decision {
 
 impl Policy {
     /// Returns whether there is data to protect: it outlives the run, and the operator has not waived its protection.
-    pub(crate) fn is_protective(self) -> bool {
+    fn is_protective(self) -> bool {
         self.lifetime.outlives_run() && self.given != Some(OnError::Continue)
     }
 
-    /// Returns the `--on-error` that is in effect. A transcript may have been written for a test cluster, so on a
-    /// lasting cluster it yields to the command line.
+    /// Returns the `--on-error` that is in effect.
     pub(crate) fn on_error(self) -> Option<OnError> {
-        if self.check.is_some() && self.lifetime == Lifetime::Lasting {
-            self.given.or(self.stated)
-        } else {
-            self.stated.or(self.given)
-        }
+        self.stated.or(self.given)
     }
 }
 
 /// Decides what happens to a step below a hazard.
 pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
-    use Hazard::{
-        Demand, Difference, EarlierFile, Failure, LastCommand, LeftOut, Login, NewOutput, OtherHandle,
-        Regression, Selection, Warning,
-    };
+    use Hazard::{Demand, Failure, LastCommand, LeftOut, Login, Misunderstanding, Selection};
 
-    // A file can state that it expects failures. That says nothing about its own mistakes, or other files.
+    // A file can state that it expects failures. That says nothing about the lines that it leaves out.
     let heeds_failures = policy.on_error() != Some(OnError::Continue);
-    match (hazard, policy.check, step) {
-        (LastCommand, ..) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
-        (Demand, _, Step::Change | Step::Delete) => Decision::Refuse,
+    match (hazard, step) {
+        (LastCommand, _) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
+        // Five failed logins lock a user out, so they would be a change, too.
+        (Login, _) if policy.only_reads => Decision::Stop,
+        (Demand, Step::Change | Step::Delete) => Decision::Refuse,
         _ if !policy.is_protective() => Decision::Run,
-        (Warning, ..) => Decision::Stop,
-        (LeftOut | OtherHandle | NewOutput | Difference | Regression, Some(CheckMode::Check), _)
-        | (Regression, Some(CheckMode::Update), _)
-            if heeds_failures =>
-        {
-            Decision::Stop
-        }
-        (EarlierFile | LeftOut | OtherHandle, _, Step::Delete) => Decision::Refuse,
-        (Failure | Difference, _, Step::Delete) | (Login | Selection, _, Step::Change | Step::Delete)
+        (LeftOut, Step::Delete) => Decision::Refuse,
+        (Failure, Step::Delete) | (Login | Selection | Misunderstanding, Step::Change | Step::Delete)
             if heeds_failures =>
         {
             Decision::Refuse
@@ -124,49 +92,35 @@ pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
 
 #[cfg(test)]
 mod tests {
-    use super::CheckMode::{AcceptFailures, Check, Update};
-    use super::Lifetime::{DevDir, Exec, Lasting, Program};
+    use super::Hazard::{Failure, LastCommand, LeftOut, Login, Misunderstanding, Selection};
+    use super::Lifetime::{DevDir, Disposable, Exec, Lasting, Program};
     use super::OnError::{Continue, Stop};
     use super::*;
 
-    const HAZARDS: [Hazard; 10] = [
-        Hazard::LastCommand,
-        Hazard::Failure,
-        Hazard::Login,
-        Hazard::Selection,
-        Hazard::LeftOut,
-        Hazard::NewOutput,
-        Hazard::Difference,
-        Hazard::Regression,
-        Hazard::Warning,
-        Hazard::EarlierFile,
-    ];
+    const HAZARDS: [Hazard; 6] = [LastCommand, Failure, Login, Selection, Misunderstanding, LeftOut];
 
     /// Each word is for one of `HAZARDS`, and has the decisions for a read, a change and a deletion.
     #[test]
     fn the_table_of_decisions() {
         #[rustfmt::skip]
         let table = [
-            // lifetime, command line, file, mode        last fail login sel left new diff regr warn file
-            (Program, None, None, None,                  "... ... ... ... ... ... ... ... ... ..."),
-            (Exec, None, None, Some(Check),              "... ... ... ... ... ... ... ... ... ..."),
-            (Program, Some(Stop), None, None,            "SSS ... ... ... ... ... ... ... ... ..."),
-            (Exec, Some(Stop), Some(Continue), None,     "... ... ... ... ... ... ... ... ... ..."),
-            (DevDir, None, None, None,                   "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
-            (Lasting, None, None, None,                  "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
-            (Lasting, Some(Stop), None, None,            "SSS ..R .RR .RR ..R ... ..R ... SSS ..R"),
-            (Lasting, Some(Continue), None, None,        "... ... ... ... ... ... ... ... ... ..."),
-            (Lasting, Some(Continue), Some(Stop), None,  "SSS ... ... ... ... ... ... ... ... ..."),
-            (Lasting, Some(Stop), Some(Continue), None,  "... ... ... ... ..R ... ... ... SSS ..R"),
-            (Lasting, None, None, Some(Check),           "... ..R .RR .RR SSS SSS SSS SSS SSS ..R"),
-            (Lasting, None, None, Some(Update),          "... ..R .RR .RR ..R ... ..R SSS SSS ..R"),
-            (Lasting, None, None, Some(AcceptFailures),  "... ..R .RR .RR ..R ... ..R ... SSS ..R"),
-            (Lasting, None, Some(Continue), Some(Check), "... ... ... ... ..R ... ... ... SSS ..R"),
-            (Lasting, Some(Stop), Some(Continue), Some(Check), "SSS ..R .RR .RR SSS SSS SSS SSS SSS ..R"),
-            (Lasting, Some(Continue), Some(Stop), Some(Check), "... ... ... ... ... ... ... ... ... ..."),
+            // lifetime, command line, file, only reads   last fail login sel mis left
+            (Program, None, None, false,                  "... ... ... ... ... ..."),
+            (Exec, None, None, false,                     "... ... ... ... ... ..."),
+            (Disposable, None, None, false,               "... ... ... ... ... ..."),
+            (Program, Some(Stop), None, false,            "SSS ... ... ... ... ..."),
+            (Exec, Some(Stop), Some(Continue), false,     "... ... ... ... ... ..."),
+            (DevDir, None, None, false,                   "... ..R .RR .RR .RR ..R"),
+            (Lasting, None, None, false,                  "... ..R .RR .RR .RR ..R"),
+            (Lasting, Some(Stop), None, false,            "SSS ..R .RR .RR .RR ..R"),
+            (Lasting, Some(Continue), None, false,        "... ... ... ... ... ..."),
+            (Lasting, Some(Continue), Some(Stop), false,  "SSS ... ... ... ... ..."),
+            (Lasting, Some(Stop), Some(Continue), false,  "... ... ... ... ... ..R"),
+            (Lasting, None, None, true,                   "... ..R SSS .RR .RR ..R"),
+            (Lasting, Some(Continue), None, true,         "... ... SSS ... ... ..."),
         ];
-        for (lifetime, given, stated, check, expected) in table {
-            let policy = Policy { lifetime, given, stated, check };
+        for (lifetime, given, stated, only_reads, expected) in table {
+            let policy = Policy { lifetime, given, stated, only_reads };
             let letter = |hazard, step| match decide(policy, hazard, step) {
                 Decision::Run => '.',
                 Decision::Refuse => 'R',
@@ -176,7 +130,6 @@ mod tests {
                 String::from_iter([Step::Read, Step::Change, Step::Delete].map(|it| letter(hazard, it)))
             };
             assert_eq!(HAZARDS.map(word).join(" "), expected, "{policy:?}");
-            assert_eq!(word(Hazard::OtherHandle), word(Hazard::LeftOut), "{policy:?}");
         }
     }
 }

@@ -8,6 +8,8 @@ pub(crate) enum Intent {
     /// Leaves the users and keys as they are. The command may use a key, or write a file.
     Read,
     Change,
+    /// Makes a change by generating a key, which needs no file and no other key.
+    Generate,
     /// Deletes a key or a user.
     Delete,
     LogIn,
@@ -25,7 +27,7 @@ impl Intent {
     /// Returns what the command does to the HSMs.
     pub(crate) fn step(self) -> Step {
         match self {
-            Self::Change => Step::Change,
+            Self::Change | Self::Generate => Step::Change,
             Self::Delete => Step::Delete,
             Self::Read | Self::Help | Self::Quit => Step::Read,
             Self::LogIn | Self::LogOut | Self::SelectServer | Self::SelectAll => Step::Read,
@@ -36,7 +38,8 @@ impl Intent {
     /// a user who exists, overrides this in its result.
     pub(crate) fn bearing(self) -> Bearing {
         match self {
-            Self::Read | Self::Change | Self::Help | Self::Quit => Bearing::Deletions,
+            Self::Read | Self::Change | Self::Generate | Self::Help => Bearing::Deletions,
+            Self::Quit => Bearing::Changes,
             Self::Delete | Self::LogOut => Bearing::Nothing,
             Self::LogIn => Bearing::Login,
             Self::SelectServer | Self::SelectAll => Bearing::Selection,

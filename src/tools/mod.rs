@@ -22,11 +22,13 @@ mod restriction;
 pub(crate) mod sdk3;
 mod session;
 mod state;
+mod successor;
 mod tool;
 
 pub(crate) use intent::Intent;
 pub(crate) use masked::redact_for_any_tool;
 pub(crate) use options::takes_value;
-pub(crate) use restriction::{Bearing, Permit, Restriction, Restrictions, Step};
+pub(crate) use restriction::{Bearing, Restriction, Restrictions, Step};
 pub(crate) use session::Session;
+pub(crate) use successor::Successor;
 pub use tool::Tool;

@@ -3,8 +3,9 @@
 //! The runner decides. Before each line, it passes the [`Restrictions`] that are in effect. Afterwards, the line's
 //! result has its [`Bearing`] on later lines.
 
-use super::Intent;
-use protocol::{Effect, Operation};
+use client::cluster::Permit;
+
+use super::cmu::answers_a_prompt;
 
 /// What a command does to the HSMs, from the mildest step to the gravest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,10 +30,6 @@ pub(crate) struct Restriction {
     pub(crate) reason: String,
 }
 
-/// The proof that the [`Restrictions`] allow a step. Whatever sends a change demands this value.
-#[derive(Clone, Copy)]
-pub(crate) struct Permit(());
-
 /// What depends on the success of a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Bearing {
@@ -45,16 +42,22 @@ pub(crate) enum Bearing {
     Login,
     /// The line chooses the servers that get the later changes.
     Selection,
-    /// The line is no command. Its author may have meant a login, but also a command on which a deletion relies.
-    PerhapsLogin,
-    /// Like `PerhapsLogin`, for a choice of servers.
-    PerhapsSelection,
+    /// Every later change does. The line is no command, and may have been meant as any, or it was to end the script.
+    Changes,
     /// The line has chosen all servers, even if it has failed because they were chosen already.
     AllServers,
 }
 
+impl Step {
+    /// Returns the permit that the requests of this step need.
+    pub(crate) fn permit(self) -> Permit {
+        if self == Self::Read { Permit::Read } else { Permit::Change }
+    }
+}
+
 impl Restrictions {
-    /// Fails with the reason why the step may not be taken, if there is one.
+    /// Returns the permit with which the session's cluster sends the requests of a step. Fails with the reason why the
+    /// step may not be taken, if there is one.
     pub(crate) fn permit(&self, step: Step) -> Result<Permit, &str> {
         self.permit_on(step, &[])
     }
@@ -65,35 +68,17 @@ impl Restrictions {
         let is_excepted = |it: &Restriction| {
             !servers.is_empty() && servers.iter().all(|number| it.except_on.contains(number))
         };
-        let first = self.0.iter().find(|it| step >= it.step && !is_excepted(it));
-        first.map_or(Ok(Permit(())), |it| Err(&it.reason))
-    }
-}
-
-impl Permit {
-    /// Returns the permit for an operation that no restriction concerns. For a change, this does not compile.
-    pub(crate) fn to_read<O: Operation>() -> Self {
-        const { assert!(!matches!(O::EFFECT, Effect::Change), "a change needs the permit of the restrictions") };
-        Self(())
+        match self.0.iter().find(|it| step >= it.step && !is_excepted(it)) {
+            Some(restriction) => Err(&restriction.reason),
+            None => Ok(step.permit()),
+        }
     }
 }
 
 impl Bearing {
-    /// Returns the bearing of a line that is no command, by what its author may have meant. `meant` has the intents of
-    /// the commands that its first word resembles, and `selects` says whether the tool has a server mode.
-    pub(crate) fn of_unknown(line: &str, meant: &[Intent], selects: bool) -> Self {
-        let line = line.trim().to_lowercase();
-        let resembles = |bearing| meant.iter().any(|intent| intent.bearing() == bearing);
-        let mentions_selection = selects && (line.contains("server") || line.contains("exit"));
-        match line.as_str() {
-            // This is the answer to a prompt that has not appeared.
-            "y" | "yes" | "n" | "no" | "r" | "i" | "a" | "b" => Self::Nothing,
-            // A copied prompt, as in `server0> syncKey 6 1`, resembles `server`.
-            _ if resembles(Self::Selection) && !line.contains('>') => Self::Selection,
-            _ if resembles(Self::Login) => Self::Login,
-            _ if resembles(Self::Selection) || mentions_selection => Self::PerhapsSelection,
-            _ if line.contains("login") => Self::PerhapsLogin,
-            _ => Self::Deletions,
-        }
+    /// Returns the bearing of a line that names no command. Only the answer to a prompt that has not appeared, such as
+    /// `y`, is known to be harmless. `0` and `1` answer the prompt of `setAttribute` in `key_mgmt_util`.
+    pub(crate) fn of_stray_line(line: &str) -> Self {
+        if answers_a_prompt(line) || matches!(line.trim(), "0" | "1") { Self::Nothing } else { Self::Changes }
     }
 }

@@ -155,18 +155,12 @@ impl Tool {
         }
     }
 
-    /// Returns the values by which a line selects keys, such as `7` in `deleteKey -k 7` and `0x7` in `key-reference=0x7`.
-    pub(crate) fn key_words(self, line: &str) -> Vec<&str> {
+    /// Returns the words that name the tool's commands with a password, in lowercase.
+    pub(crate) fn words_with_password(self) -> Vec<String> {
         match self {
-            Self::Cmu => cmu::COMMANDS.key_words(line),
-            Self::Kmu => kmu::COMMANDS.key_words(line),
-            Self::Cli => line
-                .split("key-reference=")
-                .skip(1)
-                .filter_map(|it| {
-                    it.trim_start_matches(['"', '\'']).split(|it: char| !it.is_alphanumeric()).next()
-                })
-                .collect(),
+            Self::Cmu => names_with_password(cmu::COMMANDS),
+            Self::Kmu => names_with_password(kmu::COMMANDS),
+            Self::Cli => cli::words_with_password(),
         }
     }
 
@@ -237,4 +231,8 @@ fn validate<A: ?Sized>(table: &Table<A>, line: &str) -> Result<(), CommandError>
         table.find(word).map_err(|unknown| error(ErrorKind::UnknownCommand, unknown.without_word()))?;
     let read = table.read(command, arguments);
     read.map(drop).map_err(|usage| error(ErrorKind::Usage, format!("{} failed: {usage}", command.name)))
+}
+
+fn names_with_password<A: ?Sized>(table: &Table<A>) -> Vec<String> {
+    table.iter().filter(|command| command.secret().is_some()).map(|it| it.name.to_lowercase()).collect()
 }

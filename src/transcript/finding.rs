@@ -9,8 +9,8 @@ use std::fmt::Display;
 use files::AccessError;
 
 use super::failure::{UnplayedLine, UnplayedReason};
-use super::gap::Gap;
 use super::line::tool_of;
+use crate::runner::ONLY_READS;
 use crate::tools::Tool;
 use crate::tools::advice::misplaced::way_to_prompt;
 use crate::ui::plural::counted;
@@ -121,12 +121,14 @@ pub(crate) enum FindingKind {
         Self::NeedsTestCluster("a fault".to_owned())
     )]
     FaultOnLastingCluster,
-    /// The line demands a rehearsal, or starts a tool for one.
-    #[error(
-        "this is a rehearsal, which would run for real, so nothing was run; pass --rehearse, or remove this line; in a \
-         page, put <!-- #! skip --> above each rehearsed block, and <!-- #! real --> above the first real step"
-    )]
+    #[error("this run would be real, so nothing was run; pass --rehearse, or remove this line")]
     NeedsRehearsal,
+    #[error("nothing was run, because this command makes a change, and {ONLY_READS}")]
+    ChangesLastingCluster,
+    #[error(
+        "nothing was run, because this login is shown to fail, and {LOCKOUT}; remove it, or pass --rehearse"
+    )]
+    ShowsFailedLogin,
 
     #[error("{reason}: {line}")]
     Unplayed { reason: UnplayedReason, line: String },
@@ -144,27 +146,19 @@ pub(crate) enum FindingKind {
     /// A page has checked nothing. A *hidden line* is a `#! run COMMAND`.
     #[error("it runs no command that readers see, and shows the output of no hidden line")]
     OnlyHidden,
-    /// A command or a directive was not run, because of what has happened above it. The text says so.
+    /// The runner's guard has refused a command. The text says why.
     #[error("{0}")]
     Withheld(String),
     /// A change has missed a member of the cluster that the configuration lacks. The text says so.
     #[error("{0}")]
     MissedMember(String),
-    #[error(
-        "this deletion did not run, because it stands between a command and its output; move it below the output"
-    )]
-    DeletionAboveOutput,
-    #[error(
-        "this deletion did not run, because the prompt below it has no answer, so its command would fail"
-    )]
-    DeletionAtUnansweredPrompt,
     #[error("the file fails, because it has a warning")]
     WarnedAtRun,
-    #[error("stopped here, because this cluster keeps its changes; --on-error continue goes on")]
-    Stopped,
+    #[error("stopped here, because a login has failed, and {LOCKOUT}")]
+    FailedLogin,
     /// The text is the name of an earlier file.
-    #[error("not run, because {0} has stopped the check; --on-error continue goes on")]
-    AfterStop(String),
+    #[error("not run, because a login in {0} has failed")]
+    AfterFailedLogin(String),
     /// The text is the name of another file.
     #[error("not run, because {0} has failed under --fail-fast")]
     AfterFailure(String),
@@ -268,10 +262,17 @@ pub(crate) enum FindingKind {
     )]
     TextDiffers,
     /// A page has a valid command that does not run, although no `#! skip` says so.
-    #[error("warning: {}; {}", .0.what, .0.remedy)]
-    LostStep(Gap),
-    #[error("warning: {}, and line {line} deletes a key or a user; {}", .gap.what, .gap.remedy)]
-    GapAboveDeletion { gap: Gap, line: usize },
+    #[error(
+        "warning: this command does not run; give it its tool's prompt, or write <!-- #! run --> or <!-- #! skip --> \
+         above a block of such commands"
+    )]
+    LostStep,
+    /// Like `LostStep`, in an HTML `<pre>` element.
+    #[error(
+        "warning: this command does not run; put it in a fenced block with its tool's prompt, or write <!-- #! skip --> \
+         above its <pre>"
+    )]
+    LostStepInPre,
     #[error(
         "warning: this output is not compared, as the command above it is skipped; write <!-- #! skip --> in place of \
          this directive, or let the last alternative run"
@@ -294,11 +295,6 @@ pub(crate) enum FindingKind {
     UnreadDirective,
     #[error("warning: no placeholder is named {0}; correct the name, or remove this directive")]
     UnusedVariable(String),
-    #[error(
-        "warning: the new key's handle is not {0}, which a later line or file names and an older key may have; name \
-         the key there by a label that no other key has"
-    )]
-    NamedHandle(u32),
     #[error("warning: this block looks like output, but is not compared; write <!-- #! output --> above it")]
     UncomparedOutput,
     #[error(
@@ -329,22 +325,11 @@ pub(crate) enum FindingKind {
         counted(*.0, "failure")
     )]
     ExpectsFailures(usize),
-    #[error(
-        "note: the other commands have run, unless the check stopped above them; this cluster keeps any changes that \
-         they made, so undo those before you update again"
-    )]
-    RanOnLastingCluster,
-    #[error(
-        "note: next time, update this file alone, as any other file that has run would repeat its changes; once this \
-         file's commands succeed, go on with any later file that was not updated"
-    )]
-    UpdateAlone,
-    /// The run has ended on a lasting cluster that still has a fault. The text says how to end the fault.
-    #[error("note: an injected fault outlives this check; {0}")]
-    StandingFault(String),
     #[error("skipped, as it is a setup file")]
     SkippedSetup,
 }
+
+const LOCKOUT: &str = "five failed logins lock a user of this lasting cluster out";
 
 const USE_FILE: &str = "let the command write to a file, and put `#! file PATH` below it";
 

@@ -21,10 +21,8 @@ use super::missing_answer::MissingAnswer;
 use super::parsed::Source;
 use super::password::login_name;
 use super::stage::Stage;
-use crate::hsms::Unused;
-use crate::runner::{
-    self, Action, Directive, EndCause, Guard, Hazard, Origins, Runner, ShownFile, directive_help,
-};
+use crate::hsms::{ClusterKind, Unused};
+use crate::runner::{self, Action, Directive, EndCause, Origins, Runner, ShownFile, directive_help};
 use crate::tools::outcome::{CommandResult, ErrorKind, Origin, Outcome};
 use crate::tools::{Session, Tool};
 
@@ -69,11 +67,11 @@ pub(crate) struct Log {
     pub(super) checks_startup: bool,
     /// Whether a setup command has run.
     pub(super) has_set_up: bool,
-    /// Whether no later session may run: a command has failed under `--on-error stop`, or was not allowed to write a
-    /// file to standard output.
+    /// Whether no later session may run: the stop rule has ended the run, or a command was not allowed to write a file to
+    /// standard output.
     pub(super) has_stopped: bool,
-    /// The runner's guard, which learns here of what only a transcript can show.
-    pub(super) guard: Guard,
+    /// Whether the cluster passes over `#! setup`.
+    is_disposable: bool,
     /// The line of the first login that has failed because a test cluster is not activated.
     pub(super) login_before_activation: Option<usize>,
     /// The line of the last command that has begun before the run has used a pipe or a device.
@@ -133,7 +131,7 @@ impl Journal {
     pub(super) fn join(&self, runner: &Runner) {
         let mut log = self.log();
         log.origins = runner.origins.clone();
-        log.guard = runner.guard.clone();
+        log.is_disposable = runner.clusters.kind == ClusterKind::DISPOSABLE;
     }
 
     /// Runs a session's commands, and records their results.
@@ -147,15 +145,26 @@ impl Journal {
             log.end_command(result, runner);
             if log.has_stopped { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        self.log().has_stopped |= finished.cause == EndCause::Failure;
+        let mut log = self.log();
+        log.has_stopped |= finished.cause == EndCause::Failure;
+        if runner.guard.has_ended_run() {
+            // If `CLOUDHSM_PIN` has failed when the tool started, the login has no line.
+            let line = log.current().map(|command| command.number);
+            log.findings.push(Finding { line, kind: FindingKind::FailedLogin });
+        }
         // Collect the unused faults now, because disconnecting would trigger a fault that waits for the next request.
-        self.log().unfired = Some(runner.clusters.unused());
+        log.unfired = Some(runner.clusters.unused());
     }
 
     /// Returns what has been printed since the last typed line, and forgets it.
     #[must_use]
     pub fn take_printed(&self) -> String {
         mem::take(&mut self.log().printed)
+    }
+
+    /// Returns whether anything has been printed since the last typed line.
+    pub(super) fn has_printed(&self) -> bool {
+        !self.log().printed.is_empty()
     }
 
     /// Adds output.
@@ -230,16 +239,10 @@ impl Journal {
         if self.log().has_error() {
             return;
         }
-        let parsed = Directive::parse(text);
-        let restriction = parsed.as_ref().ok().and_then(|it| self.log().guard.restriction_on(it));
-        if let Some(reason) = restriction {
-            let message = format!("{}: {reason}", redacted(line.trim_start()));
-            return self.log().findings.push(FindingKind::Withheld(message).at(number));
-        }
-
-        match parsed.map(|directive| directive.action) {
+        let is_disposable = self.log().is_disposable;
+        match Directive::parse(text).map(|directive| directive.action) {
             Ok(Action::File(path)) => return self.log().show_file(number, &stage.typed(path)),
-            Ok(Action::Setup(_) | Action::SetupFile(_)) => self.log().has_set_up = true,
+            Ok(Action::Setup(_) | Action::SetupFile(_)) => self.log().has_set_up = !is_disposable,
             Ok(Action::Help) => self.log().hints.push(directive_help()),
             Ok(other) => self.log().faults.extend(other.into_unused().into_iter().map(|it| (number, it))),
             // A stage may have directives of its own, so leave it to the stage to reject this one.
@@ -419,12 +422,7 @@ impl Log {
     }
 
     pub(super) fn not_played(&mut self, number: usize, line: String) {
-        self.note_unplayed(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
-    }
-
-    pub(super) fn note_unplayed(&mut self, unplayed: UnplayedLine) {
-        self.guard.note_line(Hazard::LeftOut, unplayed.number);
-        self.unplayed.push(unplayed);
+        self.unplayed.push(UnplayedLine { number, reason: UnplayedReason::NotPlayed, line });
     }
 
     /// Runs `#! file PATH`, and records it as a command whose output is the file's content.
@@ -443,7 +441,6 @@ impl Log {
                 self.printed.push_str(&format!("Error: {error}\n"));
                 result.fail(ErrorKind::Execution, &error.to_string());
                 result.outcome = Outcome::Failed;
-                self.guard.note_line(Hazard::Failure, number);
             }
         }
         tracer.trace(&result);

@@ -4,7 +4,7 @@
 //! command does nothing.
 
 use super::Kind;
-use super::finding::{Finding, FindingKind, NO_PASSWORD};
+use super::finding::{Finding, FindingKind};
 use super::line::{is_confirmation, is_password_prompt};
 use crate::tools::Tool;
 
@@ -25,16 +25,6 @@ impl MissingAnswer {
             Some(Self::Password)
         } else {
             None
-        }
-    }
-
-    /// Returns why the command of a Markdown page has failed.
-    pub(super) fn reason_in_page(self) -> &'static str {
-        match self {
-            Self::Confirmation => {
-                "the confirmation was not answered; this is no test cluster, so that needs --yes"
-            }
-            Self::Password => NO_PASSWORD,
         }
     }
 

@@ -71,21 +71,18 @@
 //! | finding | an error, a difference, a warning or an explanation that `check` reports |
 //! | explanation | a finding that names the likely cause of a failure; its message begins with `hint:` |
 //! | hint | advice that a tool shows only at a terminal, and that a copied session may therefore have |
-//! | gap | a place where `check` does not do what a reader of the page would do |
-//! | doubt | a sign during the run that a later deletion is unsafe; see `compare::doubt` |
 
 mod banner;
 pub(crate) mod check;
 mod compare;
 mod failure;
 mod finding;
+mod forbidden;
 mod form;
-mod gap;
 mod journal;
 pub(crate) mod line;
 pub(crate) mod markdown;
 mod missing_answer;
-mod named_handles;
 mod parsed;
 mod password;
 mod play;
@@ -101,7 +98,7 @@ pub use compare::whole::with_wildcards;
 pub(crate) use failure::FailureKind;
 pub use failure::UnplayedReason;
 pub(crate) use finding::{Finding, FindingKind};
-pub(crate) use named_handles::NamedHandles;
+pub(crate) use forbidden::refuse_script;
 pub(crate) use password::{has_secrets, with_masked_comments};
 pub use password::{masked_passwords, typed_passwords};
 pub use play::library::replay_staged;
@@ -114,6 +111,6 @@ pub(crate) use read::saved_text::Kind;
 pub use read::saved_text::SavedText;
 pub use report::diff::diff;
 pub(crate) use report::playback::Playback;
-pub(crate) use runbook::{Prepared, Runbook, refuse_directives};
+pub(crate) use runbook::{Prepared, Runbook};
 pub(crate) use severity::Severity;
 pub use stage::Stage;

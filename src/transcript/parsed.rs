@@ -8,8 +8,8 @@ use super::line::{
     prompt_of,
 };
 use crate::hsms::Site;
-use crate::runner::{Directive, Impact};
-use crate::tools::{Intent, Tool};
+use crate::runner::Directive;
+use crate::tools::Tool;
 
 /// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
 /// so never take a line of output for input, even if the line looks like input.
@@ -121,15 +121,6 @@ impl ParsedLine {
             }
         }
         Some((tool, whole))
-    }
-
-    /// Returns whether this is a command or a directive that deletes a key or a user. `below` has the following lines,
-    /// which may continue the command.
-    pub(super) fn deletes<'s>(&self, below: impl IntoIterator<Item = &'s Self>) -> bool {
-        self.directive().is_some_and(|directive| directive.impact == Impact::Deletes)
-            || self
-                .whole_command(below)
-                .is_some_and(|(tool, typed)| tool.intent(&typed) == Some(Intent::Delete))
     }
 
     /// If this line is a prompt that a running command shows, such as `Enter password:`, returns that prompt and the

@@ -7,17 +7,17 @@ use super::compare::whole::removed_lines;
 use super::finding::{Finding, FindingKind};
 
 use super::form::Form;
-use super::line::{LineKind, is_command_input};
+use super::line::is_command_input;
 use super::markdown::{self, Page, Values};
-use super::parsed::{ParsedLine, Source, Turn};
+use super::parsed::{ParsedLine, Turn};
 use super::password::{has_stars, masked_passwords};
 use super::play::player::PlayedAs;
 use super::play::sessions::{self, Pause};
 use super::read::layout::{Layout, Line};
 use super::read::{conflict, plain, turns};
-use super::{Playback, Player, Strictness};
+use super::{Playback, Player, Strictness, forbidden};
 use crate::hsms::ClusterKind;
-use crate::runner::{Action, Directive, Impact, Needs, Runner};
+use crate::runner::{Action, Runner};
 use files::Protection;
 
 /// The lines and the turns of a file.
@@ -135,17 +135,7 @@ impl Runbook {
             let masked = masked_passwords(&self.sessions());
             errors.extend(masked.into_iter().map(|number| FindingKind::MaskedInTranscript.at(number)));
         }
-        errors.extend(first_standard_stream(filled.parsed_lines()));
-        errors.extend(first_forbidden_step(filled.parsed_lines(), cluster));
-        if !Needs::Rehearsal.are_met_by(cluster) {
-            let rehearsal = match &self.page {
-                Some(page) => markdown::rehearsal_in_page(&filled, page),
-                None => {
-                    markdown::rehearsal_in_lines(self.layout.lines.iter().map(|line| line.saved.as_str()))
-                }
-            };
-            errors.extend(rehearsal.map(|number| FindingKind::NeedsRehearsal.at(number)));
-        }
+        errors.extend(forbidden::in_runbook(&Vec::from_iter(filled.parsed_lines().cloned()), cluster));
         errors.sort_by_key(|error| error.line);
         if errors.is_empty() { Ok(Prepared { runbook: self, filled, values }) } else { Err(errors) }
     }
@@ -157,49 +147,11 @@ impl Runbook {
             let Action::SetupFile(path) = parsed.directive()?.action else { return None };
             Some(path.to_owned())
         };
-        self.filled(given, ClusterKind::THROW_AWAY).parsed_lines().filter_map(path_in).collect()
-    }
-
-    /// Returns the lines that are not output, with their placeholders filled in. `given` has the arguments of `--var`.
-    pub(super) fn input(&self, given: &[String], cluster: ClusterKind) -> String {
-        let filled = self.filled(given, cluster);
-        let input = filled.parsed_lines().filter(|parsed| parsed.kind != LineKind::Output);
-        input.flat_map(|parsed| [&parsed.text, "\n"]).collect()
-    }
-
-    /// Returns the file's lines, with a value in place of each placeholder that has one.
-    fn filled(&self, given: &[String], cluster: ClusterKind) -> Layout {
         let mut filled = self.layout.clone();
         if let Some(page) = &self.page {
-            Values::fill(&mut filled, &page.variables, given, cluster, &mut Vec::new());
+            Values::fill(&mut filled, &page.variables, given, ClusterKind::THROW_AWAY, &mut Vec::new());
         }
-        filled
-    }
-
-    /// Returns the warnings that are known before anything runs. `deletions` has the numbers of the lines that would
-    /// delete something for good.
-    pub(crate) fn warnings(&self, deletions: &[usize]) -> Vec<Finding> {
-        let Some(page) = &self.page else { return Vec::new() };
-        // A gap is a part of the page that does not run. Warn of each gap that a deletion follows, and name the nearest
-        // such deletion.
-        let above_deletion = |&(number, gap)| {
-            let line = *deletions.get(deletions.partition_point(|line| *line < number))?;
-            Some(FindingKind::GapAboveDeletion { gap, line }.at(number))
-        };
-        page.warnings.iter().cloned().chain(page.gaps.iter().filter_map(above_deletion)).collect()
-    }
-
-    /// Returns the numbers of the lines that delete a key or a user. `given` has the arguments of `--var`, because the
-    /// parser recognizes a deletion only once its placeholders are filled in.
-    pub(crate) fn deletions(&self, given: &[String], cluster: ClusterKind) -> Vec<usize> {
-        let filled = self.filled(given, cluster);
-        // Line numbers count from 1, so skipping `number` lines leaves the lines below that line.
-        let below = |number: usize| filled.lines.iter().skip(number).map(|line| &line.parsed);
-        (1..)
-            .zip(filled.parsed_lines())
-            .filter(|(number, parsed)| parsed.deletes(below(*number)))
-            .map(|(number, _)| number)
-            .collect()
+        filled.parsed_lines().filter_map(path_in).collect()
     }
 
     /// Verifies that an update changes only output. Reads the updated text, and reports the first other line that the
@@ -213,52 +165,6 @@ impl Runbook {
         };
         Some(loss.at(self.layout.first_loss(&updated)?))
     }
-}
-
-/// Fails if a script has a directive that cannot be recorded on this cluster.
-pub(crate) fn refuse_directives(script: &str, cluster: ClusterKind) -> Result<(), Finding> {
-    let lines = ParsedLine::of_lines(script.lines());
-    first_forbidden_step(lines.iter(), cluster)
-        .or_else(|| first_standard_stream(lines.iter()))
-        .map_or(Ok(()), Err)
-}
-
-/// Reports the first `#! file` that names a standard stream, such as `/dev/stdout`.
-fn first_standard_stream<'s>(parsed_lines: impl Iterator<Item = &'s ParsedLine>) -> Option<Finding> {
-    for (number, parsed) in (1..).zip(parsed_lines) {
-        if let Some(Directive { action: Action::File(path), .. }) = parsed.directive()
-            && files::is_standard_stream(path)
-        {
-            return Some(FindingKind::FileIsStandardStream.at(number));
-        }
-    }
-    None
-}
-
-/// Reports the first line that the cluster does not allow, such as `#! setup` on a lasting cluster.
-fn first_forbidden_step<'s>(
-    parsed_lines: impl Iterator<Item = &'s ParsedLine>,
-    cluster: ClusterKind,
-) -> Option<Finding> {
-    (1..).zip(parsed_lines).find_map(|(number, parsed)| {
-        if parsed.source == Source::Hidden && !cluster.accepts_directives {
-            return Some(FindingKind::NeedsTestCluster("a hidden line".to_owned()).at(number));
-        }
-        let line = parsed.prompted().or(parsed.answer()).map_or(parsed.text.as_str(), |(_, typed)| typed);
-        if Directive::is_demand(line) && !Needs::Rehearsal.are_met_by(cluster) {
-            return Some(FindingKind::NeedsRehearsal.at(number));
-        }
-        let directive = parsed.directive().filter(|directive| !directive.needs.are_met_by(cluster))?;
-        let kind = match (directive.needs, directive.impact) {
-            (Needs::Faults, Impact::Deletes) => FindingKind::NeedsTestCluster("a fault".to_owned()),
-            (Needs::Faults, _) => FindingKind::FaultOnLastingCluster,
-            (Needs::Nothing | Needs::TestCluster | Needs::Rehearsal, _) => {
-                let keyword = parsed.text.split_once("#!")?.1.split_whitespace().next()?;
-                FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
-            }
-        };
-        Some(kind.at(number))
-    })
 }
 
 impl Prepared<'_> {

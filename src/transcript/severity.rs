@@ -67,7 +67,9 @@ impl FindingKind {
             | Self::NoPassword
             | Self::NeedsTestCluster(_)
             | Self::FaultOnLastingCluster
-            | Self::NeedsRehearsal => Severity::Error,
+            | Self::NeedsRehearsal
+            | Self::ChangesLastingCluster
+            | Self::ShowsFailedLogin => Severity::Error,
             Self::Unplayed { .. }
             | Self::MoreUnplayed(_)
             | Self::OtherPrompt { .. }
@@ -77,11 +79,9 @@ impl FindingKind {
             | Self::OnlyHidden
             | Self::Withheld(_)
             | Self::MissedMember(_)
-            | Self::DeletionAboveOutput
-            | Self::DeletionAtUnansweredPrompt
             | Self::WarnedAtRun
-            | Self::Stopped
-            | Self::AfterStop(_)
+            | Self::FailedLogin
+            | Self::AfterFailedLogin(_)
             | Self::AfterFailure(_) => Severity::Failure,
             Self::Failed(_) | Self::Differs(_) => Severity::Difference,
             Self::NewlyFails
@@ -111,9 +111,8 @@ impl FindingKind {
             | Self::BelowQuit(_) => Severity::Explanation,
             Self::TextDiffers
             | Self::NameDiffers(_)
-            | Self::NamedHandle(_)
-            | Self::LostStep(_)
-            | Self::GapAboveDeletion { .. }
+            | Self::LostStep
+            | Self::LostStepInPre
             | Self::SkippedOutput
             | Self::UnusualSpace
             | Self::LikeStep
@@ -130,9 +129,6 @@ impl FindingKind {
             | Self::SavedSuccess
             | Self::Cancelled { .. }
             | Self::ExpectsFailures(_)
-            | Self::RanOnLastingCluster
-            | Self::UpdateAlone
-            | Self::StandingFault(_)
             | Self::SkippedSetup => Severity::Note,
         }
     }

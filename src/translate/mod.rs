@@ -63,7 +63,8 @@ mod words;
 
 use std::collections::BTreeMap;
 
-use crate::tools::advice::successor::{Successor, successor};
+use crate::tools::Successor;
+use crate::tools::advice::successor::successor;
 use crate::tools::grammar::{Kind, ParsedArgs, Table, split};
 use crate::tools::{cmu, kmu};
 use protocol::user::{UserId, UserType};

@@ -118,13 +118,10 @@ pub struct DirectiveLine {
     pub(crate) below: Below,
 }
 
-/// What follows a directive.
+/// What follows a directive, apart from comments and other directives.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Below {
-    /// A line that was written for a prompt within a command.
-    Answer,
-    /// A command or a blank line, or the directive of another session.
-    Other,
+    Line,
     End,
     /// Nothing so far, because the directive was typed.
     Unknown,

@@ -10,7 +10,7 @@ use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
 use client::cluster::{
-    Choice, Cluster, OpenOutcome, PreparedRequest, Server, ServerError, ServerResult, Supervisor,
+    Choice, Cluster, OpenOutcome, Permit, PreparedRequest, Server, ServerError, ServerResult, Supervisor,
 };
 use client::interrupt::Interrupt;
 use hsmd::storage::settings::HashCost;
@@ -31,6 +31,29 @@ const PASSWORD: &str = "newpassword1";
 enum Round {
     DryRun,
     Commit,
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_change_is_sent_with_a_permit_to_read() {
+    let cluster = Servers::start(3);
+    let mut console = activate_and_log_in(&cluster).await;
+    let password = Secret::new("another123".to_owned());
+    let change =
+        ChangePassword { user_type: UserType::Co, name: "admin".to_owned(), password, second_factor: None };
+    let change = PreparedRequest::new(change).unwrap();
+    console.set_permit(Permit::Read);
+
+    assert!(console.dry_run(&ALL_SERVERS, &change).await.iter().all(Result::is_ok));
+    for result in console.execute(&ALL_SERVERS, &change).await {
+        assert_eq!(result, Err(ServerError::Refused(Refusal::PolicyViolation)));
+    }
+    let mut leave_out = |_: &Server, _: &ServerError| Choice::LeaveOut;
+    assert_eq!(console.change(&ALL_SERVERS, &change, &mut leave_out).await.missing.len(), 3);
+    // The earlier password is still valid.
+    log_in(&mut console).await;
+
+    console.set_permit(Permit::Change);
+    assert_eq!(console.change(&ALL_SERVERS, &change, &mut leave_out).await.done, ALL_SERVERS);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -50,6 +50,7 @@ fn a_forgotten_login_is_named_once_before_the_first_prompt_and_the_screen_passes
             &mut console(&[
                 "check",
                 "--strict",
+                "--disposable",
                 "--config",
                 utf8(&cluster.config()),
                 utf8(&cluster.path("copied")),

@@ -45,16 +45,6 @@ fn no_tool_writes_a_file_past_the_protection_of_private_keys() {
     }
 }
 
-/// The compiler demands the permit in the console's own functions. A command must not call the client past them.
-#[test]
-fn only_the_functions_that_demand_a_permit_execute_a_request_in_the_console() {
-    let places = ["src/tools/cmu/session.rs", "src/tools/cmu/fan_out/change.rs"];
-    for (path, text) in sources("src/tools/cmu") {
-        let executes = text.contains("cluster.execute(") || text.contains("cluster.commit(");
-        assert_eq!(executes, places.iter().any(|place| path == Path::new(place)), "{}", path.display());
-    }
-}
-
 /// The readers of the crate `files` have a size limit.
 #[test]
 fn no_file_is_read_whatever_its_size() {

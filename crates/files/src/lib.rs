@@ -6,10 +6,12 @@
 //! [`config`] parses the configuration files.
 
 mod access_log;
+mod ancestors;
 mod attributes;
 pub mod config;
 mod decoder;
 mod descriptor;
+mod exec_cluster;
 mod file_id;
 mod json;
 pub mod layout;
@@ -44,6 +46,7 @@ use rustix::process::geteuid;
 pub use access_log::{AccessLog, Accesses};
 pub use decoder::{Decoder, decode_line, decode_lossily, valid_line};
 pub use descriptor::accept_only_inherited_descriptors;
+pub use exec_cluster::ExecCluster;
 pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};

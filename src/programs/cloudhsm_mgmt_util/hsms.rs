@@ -1,9 +1,11 @@
 //! Provides the HSMs on which `check` and `record` play a file, that is, run its commands. These are either the HSMs of
 //! `--config`, or a new test cluster for each file.
+//!
+//! The files may only read a lasting cluster, unless `--disposable` declares that it has nothing to lose, or `--rehearse`
+//! puts copies in its place.
 
 use std::path::PathBuf;
 use std::rc::Rc;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use clap::Args;
 use files::{AccessLog, Protection};
@@ -13,11 +15,11 @@ use super::batch::Worker;
 use super::config::ConfigFiles;
 use crate::hsms::dev::{DEFAULT_NODES, TypeArguments};
 use crate::hsms::rehearsal::Rehearsal;
-use crate::hsms::{ClusterKind, ClusterPlan, Lifetime, StandingFaults};
+use crate::hsms::{ClusterKind, ClusterPlan};
 use crate::programs::config_argument;
 use crate::programs::error::ProgramError;
 use crate::programs::options::{RehearsalArguments, Size, with_env};
-use crate::runner::{CheckMode, Guard, Policy, Preparation, Printed, Runner, SessionArguments, Setup};
+use crate::runner::{Guard, Policy, Preparation, Printed, Runner, SessionArguments, Setup};
 use crate::tools::kmu::Build;
 use crate::transcript::text_file::TextFile;
 use crate::transcript::{Finding, FindingKind, Playback};
@@ -27,10 +29,14 @@ use crate::ui::plural::counted;
 #[derive(Args)]
 #[command(mut_args = crate::programs::help::rare(&["hsm_type", "cluster_mode", "allow_unreachable", "on_error"]))]
 pub(super) struct HsmArguments {
-    /// Run on the HSMs of this configuration file or cluster directory; can be repeated
+    /// Run on the HSMs of this configuration file or cluster directory, which the files may only read; can be repeated
     #[arg(long, value_name = "CONFIG", conflicts_with_all = ["dev", "setup", "hsm_type"])]
     #[arg(value_parser = config_argument::console_parser())]
     pub(super) config: Vec<PathBuf>,
+
+    /// Declare that the cluster of --config has nothing to lose, so that the files may change it
+    #[arg(long, requires = "config")]
+    disposable: bool,
 
     #[command(flatten)]
     rehearsal: RehearsalArguments,
@@ -55,12 +61,8 @@ pub(super) struct HsmArguments {
 pub(super) struct Hsms {
     source: Source,
     pub(super) arguments: SessionArguments,
-    /// What the run does with output that differs.
-    mode: CheckMode,
-    /// What has gone wrong in all files so far, if they share their HSMs.
-    pub(super) guard: Guard,
-    /// What all files so far have left in effect on a lasting cluster.
-    standing_faults: Mutex<StandingFaults>,
+    /// The kind of cluster on which a file is played.
+    pub(super) kind: ClusterKind,
 }
 
 /// Prints the report of `--rehearse` when it is dropped. [`Hsms`] cannot do that, because a worker may outlive its
@@ -88,7 +90,7 @@ const MAX_PLAYS: usize = 4;
 
 impl HsmArguments {
     /// Reads the files that the arguments name.
-    pub(super) fn load(&self, mode: CheckMode) -> Result<(Hsms, RehearsalEnd), ProgramError> {
+    pub(super) fn load(&self) -> Result<(Hsms, RehearsalEnd), ProgramError> {
         // The run sets its own handler only later, and a signal must not leave the copies behind until then.
         if self.rehearsal.rehearse {
             ui::exit_on_signals()?;
@@ -110,13 +112,15 @@ impl HsmArguments {
                 Source::Development(plan.as_stated_in(setup.as_ref().map_or("", Setup::text)), setup)
             }
         };
-        let hsms = Hsms {
-            source,
-            arguments: with_env(PROGRAM, self.session),
-            mode,
-            guard: Guard::default(),
-            standing_faults: Mutex::default(),
+        let kind = match &source {
+            Source::Development(..) => ClusterKind::THROW_AWAY,
+            Source::Configured(files) => {
+                let kind = files.runner().clusters.kind;
+                let is_copy = kind.is_lasting() && files::rehearsal::is_active();
+                if self.disposable || is_copy { ClusterKind::DISPOSABLE } else { kind }
+            }
         };
+        let hsms = Hsms { source, arguments: with_env(PROGRAM, self.session), kind };
         Ok((hsms, RehearsalEnd(rehearsal)))
     }
 
@@ -136,50 +140,13 @@ impl HsmArguments {
         })
     }
 
-    /// Returns whether the HSMs are those of `--config`, and so keep their users and keys when the program ends.
+    /// Returns whether the HSMs are those of `--config`, and so keep their users and keys from one file to the next.
     pub(super) fn is_configured(&self) -> bool {
         !self.config.is_empty()
     }
 }
 
 impl Hsms {
-    /// Returns the kind of cluster on which a file is played.
-    pub(super) fn kind(&self) -> ClusterKind {
-        match &self.source {
-            Source::Configured(config) => config.runner().clusters.kind,
-            Source::Development(..) => ClusterKind::THROW_AWAY,
-        }
-    }
-
-    /// Says so if a lasting cluster accepts directives. The user may have set the variable only for `hsmd fault`.
-    pub(super) fn note_accepted_directives(&self) {
-        if self.kind() == (ClusterKind { lifetime: Lifetime::Lasting, accepts_directives: true }) {
-            ui::warn(
-                PROGRAM,
-                &[
-                    "note: CLOUDHSM_CLUSTER_DIR makes this lasting cluster accept sample values and directives",
-                ],
-            );
-        }
-    }
-
-    /// Returns a note for each injected fault that is still in effect, and forgets those faults.
-    pub(super) fn take_standing_faults(&self) -> Vec<Finding> {
-        let remedies = self.standing_faults().take_remedies();
-        remedies.into_iter().map(|remedy| FindingKind::StandingFault(remedy).into()).collect()
-    }
-
-    fn standing_faults(&self) -> MutexGuard<'_, StandingFaults> {
-        self.standing_faults.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns whether a run must stop where going on could do harm. That is so on a cluster that keeps its changes,
-    /// unless the operator has passed `--on-error continue`.
-    pub(super) fn has_safety_stops(&self) -> bool {
-        Policy { lifetime: self.kind().lifetime, given: self.arguments.on_error, ..Policy::default() }
-            .is_protective()
-    }
-
     /// Returns the `#! cluster` line that describes the test cluster of a file with this text, or `None` for configured
     /// HSMs.
     pub(super) fn cluster_directive(&self, text: &str) -> Option<String> {
@@ -227,46 +194,35 @@ impl Hsms {
         Ok(played)
     }
 
-    /// Runs `work` on the HSMs for a file. If the cluster is temporary, the files that commands write go into the
-    /// worker's scratch directory, so that the user's own files are not overwritten.
+    /// Runs `work` on the HSMs for a file. The files that commands write go into the worker's scratch directory, so that
+    /// the user's own files are not overwritten.
     pub(super) fn run<T>(
         &self,
         file: &TextFile,
         worker: &Worker,
         work: impl FnOnce(&Rc<Runner>) -> Result<T, Finding>,
     ) -> Result<T, Finding> {
-        let directory = file.directory();
-        let overlay =
-            || worker.new_scratch().map(|scratch| Protection::overlay(&scratch)).map_err(Finding::unusable);
-        let work = |runner| {
-            let runner = Rc::new(self.prepared(runner, file, worker));
-            let result = work(&runner);
-            self.standing_faults().update_from(&runner.clusters);
-            result
-        };
-        match &self.source {
-            Source::Configured(config) => {
-                let runner = config.runner();
-                let protection = if runner.clusters.kind
-                    == (ClusterKind { lifetime: Lifetime::Exec, accepts_directives: true })
-                {
-                    overlay()
-                } else {
-                    Ok(runner.clusters.protection.clone())
-                };
-                protection
-                    .and_then(|protection| protection.also_reading_from(directory).apply(|| work(runner)))
+        let protection = match &self.source {
+            // With a copy of the configuration of `hsmd exec`, a test gets the files, as it does from any tool there.
+            Source::Configured(config) if !self.kind.is_for_tests() && !self.kind.is_lasting() => {
+                config.runner().clusters.protection.clone()
             }
-            Source::Development(plan, setup) => overlay().and_then(|protection| {
-                let plan = plan.clone().as_stated_in(&file.saved.text);
-                plan.nodes.ok_or(FindingKind::NoCluster)?;
-                let start = || {
+            Source::Configured(_) | Source::Development(..) => {
+                Protection::overlay(&worker.new_scratch().map_err(Finding::unusable)?)
+            }
+        };
+        protection.also_reading_from(file.directory()).apply(|| {
+            let runner = match &self.source {
+                Source::Configured(config) => config.runner(),
+                Source::Development(plan, setup) => {
+                    let plan = plan.clone().as_stated_in(&file.saved.text);
+                    plan.nodes.ok_or(FindingKind::NoCluster)?;
                     Runner::start_with(plan, setup.as_ref(), &Preparation::default())
-                        .map_err(Finding::unusable)
-                };
-                protection.also_reading_from(directory).apply(|| work(start()?))
-            }),
-        }
+                        .map_err(Finding::unusable)?
+                }
+            };
+            work(&Rc::new(self.prepared(runner, file, worker)))
+        })
     }
 
     /// Returns the runner with the options of this run, the worker's interrupts, and the file's directory.
@@ -281,10 +237,10 @@ impl Hsms {
         environment.interrupt = worker.interrupt.clone();
         environment.cancellation = worker.cancellation.clone();
         environment.directory = ui::ScriptDirectory::new(file.directory());
-        if matches!(self.source, Source::Configured(_)) {
-            runner.guard = self.guard.clone();
-        }
-        runner.guard.begin_file(&file.name, runner.policy(Some(self.mode)));
+        // The policy of a rehearsal would replace the worker's scratch directory by another.
+        runner.clusters.protection = Protection::default();
+        runner.clusters.kind = self.kind;
+        runner.guard = Guard::new(Policy { only_reads: self.kind.is_lasting(), ..runner.policy() });
         runner
     }
 }

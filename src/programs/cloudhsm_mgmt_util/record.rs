@@ -14,8 +14,9 @@ use hsmd::faults::FaultSpec;
 
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
+use crate::hsms::ClusterKind;
 use crate::programs::error::ProgramError;
-use crate::runner::{Action, CheckMode, Directive, Runner, code};
+use crate::runner::{Action, Directive, Runner, code};
 use crate::tools::Tool;
 use crate::transcript::check::{case, verdict};
 use crate::transcript::text_file::TextFile;
@@ -29,7 +30,7 @@ use crate::ui::sanitize::shown_path;
 /// comments are kept. The transcript states the cluster, the setup file and the options that shape its output. Values that
 /// differ from run to run become wildcards, and failed commands are named on standard error. If one fails, nothing is
 /// printed without --accept-failures. To keep a password out of the transcript, write -env NAME in its place, or set
-/// CLOUDHSM_PIN for cloudhsm-cli; --config requires that.
+/// CLOUDHSM_PIN for cloudhsm-cli; --config requires that. On a lasting cluster, the script may only read.
 #[derive(Args)]
 #[command(after_help = crate::programs::with_manual(EXIT_CODES, "transcripts.md"))]
 pub(super) struct RecordArguments {
@@ -68,7 +69,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  the whole script is in the transcript
   1  a command failed without --accept-failures, some lines were not run, or a fault never fired
-  2  wrong usage, configuration or script";
+  2  wrong usage, configuration or script, or the script would change a lasting cluster";
 
 impl RecordArguments {
     /// Prints the transcript; returns the exit code.
@@ -93,11 +94,7 @@ impl RecordArguments {
         transcript::refuse_conflicts(&file.saved.text).map_err(invalid)?;
         reject_passwords(&self.hsms, &file).map_err(invalid)?;
 
-        let (hsms, _rehearsal) = self.hsms.load(if self.accept_failures {
-            CheckMode::AcceptFailures
-        } else {
-            CheckMode::Update
-        })?;
+        let (hsms, _rehearsal) = self.hsms.load()?;
         if let Some(note) = self.hsms.size_note(&hsms, &file) {
             ui::report(&note);
         }
@@ -134,7 +131,10 @@ impl RecordArguments {
         let is_unfit = |it: &Finding| {
             matches!(
                 it.kind,
-                FindingKind::NotRecorded | FindingKind::Withheld(_) | FindingKind::MissedMember(_)
+                FindingKind::NotRecorded
+                    | FindingKind::FailedLogin
+                    | FindingKind::Withheld(_)
+                    | FindingKind::MissedMember(_)
             )
         };
         let is_printed = !findings.iter().any(is_unfit);
@@ -206,7 +206,7 @@ impl Recording<'_> {
     /// the output.
     pub(super) fn run(&self, hsms: &Hsms, worker: &Worker) -> Result<Playback, Finding> {
         let script = &self.script.saved.text;
-        transcript::refuse_directives(script, hsms.kind())?;
+        transcript::refuse_script(script, hsms.kind)?;
 
         let record = |runner: &Rc<Runner>| {
             for directive in self.directives {
@@ -243,8 +243,8 @@ impl Recording<'_> {
                 self.script.name
             ));
         }
-        // Without this line, `check --config` would replay the rehearsal for real.
-        let is_rehearsal = files::rehearsal::is_active() && hsms.kind().lifetime.outlives_run();
+        let is_rehearsal = files::rehearsal::is_active() && hsms.kind == ClusterKind::DISPOSABLE;
+        // The transcript says that it shows a rehearsal, so that nobody takes it for a script to run or to translate.
         let demand = (is_rehearsal && !script.lines().any(Directive::is_demand))
             .then(|| "#! options --rehearse".to_owned());
         let head = [demand, cluster, setup, hsms.arguments.directive(script)].into_iter().flatten();

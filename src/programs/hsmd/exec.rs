@@ -19,6 +19,7 @@ use crate::hsms::{ClusterPlan, Storage};
 use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
+use files::ExecCluster;
 use files::layout::CLUSTER_VARIABLE;
 use files::rehearsal::{installed, mark_descendants, undo};
 use hsmd::faults::FaultSpec;
@@ -101,6 +102,7 @@ pub(super) fn exec(
     // The last variable is `CLOUDHSM_CLUSTER_DIR`.
     let environment @ [.., (_, cluster_directory)] = &runner.clusters.environment()?;
     let client_report = ClientReport::create(cluster_directory)?;
+    ExecCluster::announce(cluster_directory.clone())?;
     if setup.is_some() && runner.is_activated() {
         fs::write(cluster_directory.join(ACTIVATED_BY_SETUP), "")?;
     }

@@ -17,6 +17,7 @@ pub(crate) struct Directive<'a> {
     pub(crate) action: Action<'a>,
     pub(crate) needs: Needs,
     pub(crate) impact: Impact,
+    role: Role,
 }
 
 /// These keywords are also everyday words, with which a comment may begin. So a line that only resembles such a
@@ -130,13 +131,22 @@ impl<'a> Directive<'a> {
         let text = text.trim();
         let (keyword, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
         let form = FORMS.iter().find(|form| form.keyword() == keyword);
-        form.and_then(|form| (form.read)(rest.trim_start())).ok_or_else(|| {
+        let read = |form: &Form| {
+            let (action, needs, impact) = (form.read)(rest.trim_start())?;
+            Some(Self { action, needs, impact, role: form.role })
+        };
+        form.and_then(read).ok_or_else(|| {
             // `next key` and `next user` are no everyday words.
             let names_numbers =
                 matches!((keyword, rest.split_whitespace().next()), ("next", Some("key" | "user")));
             let intended = form.filter(|_| names_numbers).or_else(|| resembled_form(text));
             intended.map_or(RunnerError::NoDirective, |form| RunnerError::Malformed(form.syntax))
         })
+    }
+
+    /// Returns whether the directive describes a test's fixture, in whose place this cluster has its own users and keys.
+    pub(crate) fn is_passed_over_on(&self, cluster: ClusterKind) -> bool {
+        self.role == Role::Fixture && cluster == ClusterKind::DISPOSABLE
     }
 
     /// Returns whether a line is `#! file`, the only directive that has output.
@@ -152,11 +162,6 @@ impl<'a> Directive<'a> {
         })
     }
 
-    /// Returns the impact of a line, which is [`Impact::None`] unless the line is a valid directive.
-    pub(crate) fn impact_of(line: &str) -> Impact {
-        Directive::in_line(line).map_or(Impact::None, |directive| directive.impact)
-    }
-
     /// Returns whether a line only demands a rehearsal or brings a server back, and so may run before a tool starts.
     pub(crate) fn may_precede_start(line: &str) -> bool {
         Directive::in_line(line).is_some_and(|directive| {
@@ -165,7 +170,7 @@ impl<'a> Directive<'a> {
     }
 
     pub(crate) fn is_session_start(line: &str) -> bool {
-        Self::impact_of(line) == Impact::BeginsSession
+        Directive::in_line(line).is_some_and(|directive| directive.impact == Impact::BeginsSession)
     }
 
     /// Returns a line without its passwords, so that it may be shown.

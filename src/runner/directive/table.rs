@@ -1,11 +1,10 @@
 //! The table of directives. To add one, give it a row here, and an [`Action`] for the [`Runner`](crate::runner::Runner)
 //! to carry out. Parsing, help, completion and the rules for running it all follow from the row.
 
-use super::Directive;
 use crate::hsms::dev::TypeArguments;
 use crate::hsms::{Site, next};
 use crate::runner::SessionArguments;
-use crate::tools::{Intent, Tool};
+use crate::tools::{Intent, Step, Tool};
 use hsm::Choice;
 use hsmd::faults::{ConnectionFault, FaultKind, FaultSpec};
 
@@ -35,7 +34,7 @@ pub(crate) enum Needs {
     TestCluster,
     /// Such a cluster, or the copies of a rehearsal.
     Faults,
-    /// A rehearsal, or a throw-away cluster.
+    /// A rehearsal, or a cluster that has nothing to lose.
     Rehearsal,
 }
 
@@ -47,8 +46,8 @@ pub(crate) enum Impact {
     BeginsSession,
     /// The directive makes an HSM fail.
     Breaks,
-    /// The directive's effect depends on the keys and users that exist.
-    Prepares,
+    /// The directive may create or change keys and users.
+    Changes,
     /// The directive deletes a key or a user.
     Deletes,
 }
@@ -72,8 +71,11 @@ pub(in crate::runner) struct Form {
     pub(in crate::runner) syntax: &'static str,
     pub(in crate::runner) role: Role,
     /// Parses the text after the keyword.
-    pub(super) read: fn(&str) -> Option<Directive<'_>>,
+    pub(super) read: fn(&str) -> Option<Parsed<'_>>,
 }
+
+/// What the text of a directive says.
+type Parsed<'a> = (Action<'a>, Needs, Impact);
 
 pub(in crate::runner) static FORMS: [Form; 12] = [
     Form {
@@ -90,8 +92,11 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
         syntax: "setup COMMAND",
         role: Role::Fixture,
         read: |command| {
-            let deletes = Tool::intended(command).and_then(|it| it.intent(command)) == Some(Intent::Delete);
-            let impact = if deletes { Impact::Deletes } else { Impact::Prepares };
+            let impact = match Tool::intended(command).and_then(|it| it.intent(command)).map(Intent::step) {
+                Some(Step::Delete) => Impact::Deletes,
+                Some(Step::Change) => Impact::Changes,
+                Some(Step::Read) | None => Impact::None,
+            };
             row(Action::Setup(non_empty(command)?), Needs::TestCluster, impact)
         },
     },
@@ -99,7 +104,7 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     Form {
         syntax: "setup-file PATH",
         role: Role::Fixture,
-        read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::None),
+        read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::Changes),
     },
     Form {
         syntax: "options OPTION…, such as --timeout 2 --allow-unreachable",
@@ -135,7 +140,7 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
     Form {
         syntax: "next key HANDLE… | next user ID…; each is decimal or 0x…, and at most 4294967295",
         role: Role::Fixture,
-        read: |text| row(Action::Next(next::parse(&words(text))?), Needs::TestCluster, Impact::Prepares),
+        read: |text| row(Action::Next(next::parse(&words(text))?), Needs::TestCluster, Impact::None),
     },
     Form {
         syntax: "file PATH",
@@ -184,11 +189,11 @@ impl Form {
     }
 }
 
-fn row(action: Action<'_>, needs: Needs, impact: Impact) -> Option<Directive<'_>> {
-    Some(Directive { action, needs, impact })
+fn row(action: Action<'_>, needs: Needs, impact: Impact) -> Option<Parsed<'_>> {
+    Some((action, needs, impact))
 }
 
-fn fault(text: &str) -> Option<Directive<'static>> {
+fn fault(text: &str) -> Option<Parsed<'static>> {
     let fault: FaultSpec = text.parse().ok()?;
     let impact = match &fault.what {
         what if what.removes_data() => Impact::Deletes,

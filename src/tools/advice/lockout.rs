@@ -37,6 +37,12 @@ pub(crate) fn after_login(
     }))
 }
 
+/// Returns whether the user is locked out, and the advice of [`after_login`] is that a CO unlocks them.
+pub(crate) fn is_for_co_to_unlock(hsms: &[Vec<UserRow>], user_type: UserType, name: &str) -> bool {
+    nearest_to_lockout(hsms, user_type, name)
+        .is_some_and(|(users, user)| user.login_failures >= LOCKOUT && can_co_unlock(users, user))
+}
+
 /// Finds the HSM on which the user has the most failed logins, and returns all of its users and this user's entry. Each
 /// HSM counts separately, and the first lockout prevents logins to the cluster.
 pub(crate) fn nearest_to_lockout<'a>(
@@ -71,9 +77,7 @@ fn unlock_command(user_type: UserType, name: &str) -> String {
 /// Says how a locked user can be unlocked. A CO does that by changing the password, and the owner of each HSM with
 /// `hsmd unlock`. If no CO can, only the latter is advised.
 fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, secret_word: &str) -> String {
-    let is_unlocked_co = |other: &&UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
-    // No CO can change the AU's password.
-    if user.user_type != UserType::Au && users.iter().any(|other| is_unlocked_co(&other)) {
+    if can_co_unlock(users, user) {
         let mut advice = format!("a CO unlocks{in_tool}: changePswd {who} -hpswd");
         if user.user_type == UserType::Co && user.second_factor {
             advice = format!("{advice} {SECOND_FACTOR_OPTION}\n{WHO_SIGNS}");
@@ -82,6 +86,12 @@ fn unlock_advice(users: &[UserRow], user: &UserRow, who: &str, in_tool: &str, se
     }
     let command = unlock_command(user.user_type, &user.name);
     format!("the owner of each HSM unlocks, which resets no {secret_word}: {command}")
+}
+
+/// No CO can change the AU's password.
+fn can_co_unlock(users: &[UserRow], user: &UserRow) -> bool {
+    let is_unlocked_co = |other: &UserRow| other.user_type == UserType::Co && other.login_failures < LOCKOUT;
+    user.user_type != UserType::Au && users.iter().any(is_unlocked_co)
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@
 //! server, and the prompt is `server0>`, for example, instead of `aws-cloudhsm>`.
 
 use super::successor::predecessors;
-use crate::tools::grammar::{Command, Need};
-use crate::tools::{Tool, cmu, kmu};
+use crate::tools::grammar::{Command, Need, split};
+use crate::tools::{Intent, Tool, cmu, kmu};
 
 /// The prompt at which a word was typed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,48 +24,70 @@ const KEYS_PROMPT: &str = "Command:";
 const PROGRAMS: [&str; 6] =
     ["cloudhsm-cli", "cloudhsm_mgmt_util", "configure", "hsmd", "key_mgmt_util", "openssl"];
 
-/// The console's commands that work only in server mode.
-const IN_SERVER_MODE: [&str; 5] = ["exit", "getCert", "syncHSM", "syncKey", "syncUser"];
-
-/// The commands of `key_mgmt_util` that generate keys. `genPBEKey` is left out, because it always fails.
-const KEY_GENERATORS: [&str; 4] = ["genDSAKeyPair", "genECCKeyPair", "genRSAKeyPair", "genSymKey"];
-
 /// The names that people guess for `changePswd`, in lowercase and without `-` or `_`.
 const PASSWORD_CHANGES: [&str; 5] =
     ["changepassword", "passwd", "resetpassword", "setpassword", "updatepassword"];
 
+/// A hint for an unknown command.
+pub(crate) struct Hint {
+    pub(crate) text: String,
+    /// The tool to which the hint sends the user, if any.
+    pub(crate) tool: Option<Tool>,
+}
+
+impl Hint {
+    fn new(text: impl Into<String>, tool: Option<Tool>) -> Self {
+        Self { text: text.into(), tool }
+    }
+}
+
+impl Prompt {
+    /// Returns the old tool whose prompt this is not.
+    fn other_tool(self) -> Tool {
+        match self {
+            Self::Console => Tool::Kmu,
+            Self::Keys => Tool::Cmu,
+        }
+    }
+}
+
+/// Returns a hint for a line whose first word is no command. `secret_word` is the hint's word for a password.
+pub(crate) fn for_unknown(line: &str, at: Prompt, secret_word: &str) -> Option<Hint> {
+    let (word, _) = split(line)?;
+    advice(word, at).or_else(|| from_cli(line, at)).or_else(|| password_change(word, at, secret_word))
+}
+
 /// Returns a hint for an unknown command that belongs somewhere else. An unrecognized word is never repeated, because
 /// it may be a password.
-pub(crate) fn advice(word: &str, at: Prompt) -> Option<String> {
+pub(crate) fn advice(word: &str, at: Prompt) -> Option<Hint> {
     if begins_with_console_prompt(word) || word.starts_with(KEYS_PROMPT) {
-        return Some("Type the command without the prompt before it".to_owned());
+        return Some(Hint::new("Type the command without the prompt before it", None));
     }
     if let Some(program) = program_named(word) {
-        return Some(format!("{program} is a program: run it in a shell"));
+        return Some(Hint::new(format!("{program} is a program: run it in a shell"), Tool::named(program)));
     }
 
-    match at {
+    let other = at.other_tool();
+    Some(match at {
         Prompt::Console if word == "whoami" => {
-            Some("To see who is logged in on each server: info".to_owned())
+            Hint::new("To see who is logged in on each server: info", None)
         }
-        Prompt::Keys if word == "whoami" => Some("To see who is logged in: loginStatus".to_owned()),
-        Prompt::Console if word == "sign" => {
-            Some("In a shell, cloudhsm_mgmt_util sign approves; in key_mgmt_util, sign uses a key".to_owned())
-        }
+        Prompt::Keys if word == "whoami" => Hint::new("To see who is logged in: loginStatus", None),
+        Prompt::Console if word == "sign" => Hint::new(
+            "In a shell, cloudhsm_mgmt_util sign approves; in key_mgmt_util, sign uses a key",
+            Some(other),
+        ),
         // Earlier releases of AWS's tool had this command.
         Prompt::Console if word == "registerMofnPubKey" => {
             let syntax = cmu::COMMANDS.find("registerQuorumPubKey").map(Command::syntax).ok()?;
-            Some(format!(
-                "In its place, with a file that is signed before (cloudhsm_mgmt_util sign): {syntax}"
-            ))
+            let text = "In its place, with a file that is signed before (cloudhsm_mgmt_util sign)";
+            Hint::new(format!("{text}: {syntax}"), None)
         }
-        Prompt::Console => {
-            other_tool_hint(kmu::COMMANDS.iter().map(|command| command.name), word, "key_mgmt_util")
+        _ if other.command(word) == Some(word) => {
+            Hint::new(format!("{word} is a command of {}", other.name()), Some(other))
         }
-        Prompt::Keys => {
-            other_tool_hint(cmu::COMMANDS.iter().map(|command| command.name), word, "cloudhsm_mgmt_util")
-        }
-    }
+        Prompt::Console | Prompt::Keys => return None,
+    })
 }
 
 /// Returns a hint that names `changePswd`, if `word` is a guess such as `changePassword`. `secret_word` is the hint's
@@ -73,7 +95,7 @@ pub(crate) fn advice(word: &str, at: Prompt) -> Option<String> {
 ///
 /// Such a guess is too far from the real name for the `Did you mean` of the error. The search for a similar name must
 /// not be widened, because users compare the tool's output with saved transcripts, which contain that error.
-pub(crate) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Option<String> {
+fn password_change(word: &str, at: Prompt, secret_word: &str) -> Option<Hint> {
     let guess = word.to_lowercase().replace(['-', '_'], "");
     if !PASSWORD_CHANGES.contains(&guess.as_str()) {
         return None;
@@ -82,7 +104,8 @@ pub(crate) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Opti
         Prompt::Console => "",
         Prompt::Keys => " in cloudhsm_mgmt_util",
     };
-    Some(format!("To change a {secret_word}{place}: changePswd <user-type> <user-name> -hpswd"))
+    let text = format!("To change a {secret_word}{place}: changePswd <user-type> <user-name> -hpswd");
+    Some(Hint::new(text, Some(Tool::Cmu)))
 }
 
 /// Returns a hint if `word` is a command of `key_mgmt_util` that generates a key. On a development cluster, the console
@@ -91,7 +114,8 @@ pub(crate) fn password_change(word: &str, at: Prompt, secret_word: &str) -> Opti
 /// The hint has its directives in backticks. Otherwise a wrapped line could begin with `#!`, and `check` would run that
 /// line if the user saved the session as a transcript.
 pub(crate) fn key_by_setup(word: &str, secret_word: &str) -> Option<String> {
-    KEY_GENERATORS.contains(&word).then(|| {
+    let generates_key = kmu::COMMANDS.iter().any(|it| it.name == word && it.intent == Intent::Generate);
+    generates_key.then(|| {
         format!(
             "To generate a key here, first create a CU. Then enter `#! setup loginHSM CU …` with that user's name \
              and {secret_word}, and `#! setup {word} …`."
@@ -124,7 +148,8 @@ pub(crate) fn way_to_prompt(prompt: &str, typed: &str) -> Option<String> {
     if let Some(number) = prompt.trim_end_matches('>').strip_prefix("server") {
         return Some(format!("server {number}"));
     }
-    let needs_server_mode = Tool::Cmu.command(typed).is_some_and(|name| IN_SERVER_MODE.contains(&name));
+    let needs_server_mode =
+        split(typed).and_then(|(word, _)| cmu::COMMANDS.get(word)).is_some_and(Command::needs_server_mode);
     (!needs_server_mode).then(|| "exit".to_owned())
 }
 
@@ -154,28 +179,17 @@ fn begins_with_console_prompt(text: &str) -> bool {
     name == "aws-cloudhsm" || is_server
 }
 
-fn other_tool_hint(
-    mut commands: impl Iterator<Item = &'static str>,
-    word: &str,
-    tool: &str,
-) -> Option<String> {
-    commands.find(|name| *name == word).map(|name| format!("{name} is a command of {tool}"))
-}
-
 /// If the line is meant for `cloudhsm-cli`, returns a hint that names the equivalent command of the old tools.
-pub(crate) fn from_cli(line: &str, at: Prompt) -> Option<String> {
+fn from_cli(line: &str, at: Prompt) -> Option<Hint> {
     let is_here = |name: &str| match at {
         Prompt::Console => cmu::COMMANDS.iter().any(|command| command.name == name),
         Prompt::Keys => kmu::COMMANDS.iter().any(|command| command.name == name),
     };
-    // If several old commands are equivalent, prefer one that this tool has.
-    let (old, new) = predecessors(line).min_by_key(|(old, _)| !is_here(old))?;
-    let tool = match at {
-        _ if is_here(old) => "here",
-        Prompt::Console => "in key_mgmt_util",
-        Prompt::Keys => "in cloudhsm_mgmt_util",
-    };
-    Some(format!("{new} is a command of cloudhsm-cli; {tool}, use {old}"))
+    // If several old commands are equivalent, prefer one that this tool has, and then the first in the alphabet.
+    let (old, new) = predecessors(line).min_by_key(|(old, _)| (!is_here(old), *old))?;
+    let tool = (!is_here(old)).then(|| at.other_tool());
+    let place = tool.map_or("here".to_owned(), |tool| format!("in {}", tool.name()));
+    Some(Hint::new(format!("{new} is a command of cloudhsm-cli; {place}, use {old}"), tool))
 }
 
 #[cfg(test)]
@@ -184,6 +198,7 @@ mod tests {
 
     #[test]
     fn a_misplaced_word_gets_a_hint() {
+        let advice = |word, at| advice(word, at).map(|hint| hint.text);
         let prompt = Some("Type the command without the prompt before it");
         for (word, at_console, at_keys) in [
             ("aws-cloudhsm>", prompt, prompt),

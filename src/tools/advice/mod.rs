@@ -24,7 +24,8 @@ pub(crate) use key_copy::{
 };
 pub(crate) use key_text::length_advice;
 pub(crate) use lockout::{
-    SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, nearest_to_lockout, tries_left, unlock_keeping_password,
+    SECOND_FACTOR_OPTION, WHO_SIGNS, after_login, is_for_co_to_unlock, nearest_to_lockout, tries_left,
+    unlock_keeping_password,
 };
 pub(crate) use obstacles::{KeyQuorums, ObstacleWording, may_hide_obstacles, reset_credentials};
 pub(crate) use reason::without_kind;

@@ -27,7 +27,7 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         }
     }
 
-    if let Some(Home::TestCluster(_)) = dial.home {
+    if let Some(Home::TestCluster(_) | Home::AncestorsTestCluster) = dial.home {
         return Some(
             "Under `hsmd exec`, name the test cluster in place of the installed file: \"$CLOUDHSM_CLUSTER_DIR\""
                 .to_owned(),

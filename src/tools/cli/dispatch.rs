@@ -1,16 +1,17 @@
 //! Implements [`tools::Session`] for `cloudhsm-cli`: parses each line, runs its command, and prints the response or the
 //! error.
 
+use super::grammar::intent_of_invalid;
 use super::{
-    CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, first_words,
-    leading_dash_tip, parse, text, without_quoted_secrets,
+    CliError, Command, Line, LineCommand, LineError, Quoting, Session, command_name_in, leading_dash_tip,
+    parse, text, without_quoted_secrets,
 };
-use crate::tools::grammar::nearest;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::tools::{self, Bearing, Intent, Restrictions, state};
 use crate::ui::sanitize::{PASSWORD_PROMPT, escaped, split_trigger_words};
 use crate::ui::{Console, Input, InputKind, Reader, redact_every_word};
 use client::Coverage;
+use client::cluster::Permit;
 
 impl tools::Session for Session<'_> {
     fn console(&mut self) -> &mut dyn Console {
@@ -48,22 +49,26 @@ impl Session<'_> {
             Ok(Line { command: LineCommand::Command(command), cluster_id, allow_unreachable }) => {
                 let _span = tracing::debug_span!("command", name = %command_name_in(&line)).entered();
                 self.result.bearing = command.intent().bearing();
-                if let Err(reason) = restrictions.permit(command.intent().step()) {
-                    self.result
-                        .fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command_name_in(&line)));
-                    return self.fail(CliError::new(reason));
-                }
+                let permit = match restrictions.permit(command.intent().step()) {
+                    Ok(permit) => permit,
+                    Err(reason) => {
+                        let name = command_name_in(&line);
+                        self.result.fail(ErrorKind::Withheld, &format!("{name} failed: {reason}"));
+                        return self.fail(CliError::new(reason));
+                    }
+                };
                 // A session that was given its own login variables, such as `CLOUDHSM_PIN`, logs in for each line.
                 if !self.variables.is_empty()
                     && let Err(failure) = self.log_in_for(&command, cluster_id.as_deref())
                 {
+                    self.result.bearing = Bearing::Login;
                     return self.fail(failure);
                 }
                 // `allow_unreachable` applies to this line only.
                 let session_coverage = self.coverage;
                 self.coverage =
                     if allow_unreachable.is_some() { Coverage::Reachable } else { session_coverage };
-                let outcome = self.run_command(cluster_id.as_deref(), *command);
+                let outcome = self.run_permitted(permit, cluster_id.as_deref(), *command);
                 self.coverage = session_coverage;
                 outcome
             }
@@ -123,12 +128,9 @@ impl Session<'_> {
             self.console.print(&split_triggers_in_tip(reader, text, tip.as_deref()));
         }
 
-        let first_word = line.split_whitespace().next().unwrap_or_default();
-        // The command is invalid, so the parser cannot tell its intent.
-        let meant = (nearest(first_word, first_words()) == Some("login")).then_some(Intent::LogIn);
-        // A label or a name may contain any text, so elsewhere in the line only the whole word counts.
-        let word = line.split([' ', '\t', '>']).find(|word| *word == "login").unwrap_or(first_word);
-        self.result.bearing = Bearing::of_unknown(word, meant.as_slice(), false);
+        // The first word of `user lst` is a command, but the line names none.
+        let intent = intent_of_invalid(line).filter(|_| error.kind != ErrorKind::UnknownCommand);
+        self.result.bearing = intent.map_or_else(|| Bearing::of_stray_line(line), Intent::bearing);
         let summary = error.summary(line);
         self.console.report_failure(&summary.message);
         self.result.error = Some(summary);
@@ -152,11 +154,18 @@ impl Session<'_> {
         Outcome::Failed
     }
 
+    /// Runs the command of the program's arguments, above which nothing can have gone wrong, and prints its response.
+    pub fn run_single(&mut self, command: Command) -> Outcome {
+        self.run_permitted(command.intent().step().permit(), None, command)
+    }
+
     /// Runs a command on a cluster, and prints its response.
-    pub fn run_command(&mut self, cluster: Option<&str>, command: Command) -> Outcome {
+    fn run_permitted(&mut self, permit: Permit, cluster: Option<&str>, command: Command) -> Outcome {
+        self.set_permit(permit);
         // A command that names two clusters starts on the first.
         let named_cluster = command.clusters().into_iter().next().flatten();
         let answer = self.choose(named_cluster.as_deref().or(cluster)).and_then(|()| command.run(self));
+        self.set_permit(Permit::Read);
         match answer {
             Ok(answer) => self.console.print(&answer),
             Err(why) => return self.fail(why),

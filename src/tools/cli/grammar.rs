@@ -2,6 +2,7 @@
 //!
 //! One grammar is shared by all lines, because building it takes ten times as long as parsing a line.
 
+use std::any::TypeId;
 use std::collections::HashSet;
 use std::iter;
 use std::sync::{LazyLock, Mutex, PoisonError};
@@ -10,6 +11,7 @@ use clap::{ArgMatches, Command, CommandFactory, FromArgMatches, Subcommand};
 use protocol::Secret;
 
 use super::{Line, LineCommand};
+use crate::tools::Intent;
 
 /// The grammar is in a mutex because parsing changes it: clap finishes building each subcommand on its first use.
 static GRAMMAR: LazyLock<Mutex<Command>> = LazyLock::new(|| Mutex::new(Line::command()));
@@ -29,6 +31,34 @@ pub(crate) fn command_name_in(line: &str) -> String {
 pub(crate) fn command_name(matches: &ArgMatches) -> String {
     let levels = iter::successors(matches.subcommand(), |(_, matches)| matches.subcommand());
     levels.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns as much of an invalid line's intent as later lines depend on, or `None` if the line begins with no command.
+/// The parser builds no command from such a line, so only the command's first word can tell.
+pub(super) fn intent_of_invalid(line: &str) -> Option<Intent> {
+    let matches = Line::command().ignore_errors(true).try_get_matches_from(line.split_whitespace()).ok()?;
+    Some(match matches.subcommand_name()? {
+        "login" => Intent::LogIn,
+        "quit" => Intent::Quit,
+        _ => Intent::Read,
+    })
+}
+
+/// Returns the words that name a command with a password, such as `login` and the `create` of `user create`.
+pub(crate) fn words_with_password() -> Vec<String> {
+    let grammar = Line::command();
+    let names = |command: &Command| {
+        let named: Vec<&Command> =
+            if takes_password(command) { vec![command] } else { command.get_subcommands().collect() };
+        // The password of `user change-mfa token-sign` is one level further down.
+        let has_password = |it: &&Command| takes_password(it) || it.get_subcommands().any(takes_password);
+        Vec::from_iter(named.into_iter().filter(has_password).map(|it| it.get_name().to_owned()))
+    };
+    grammar.get_subcommands().flat_map(names).collect()
+}
+
+fn takes_password(command: &Command) -> bool {
+    command.get_arguments().any(|argument| argument.get_value_parser().type_id() == TypeId::of::<Secret>())
 }
 
 /// Returns whether the line is a valid command that has a password among its parsed arguments.
@@ -87,4 +117,14 @@ fn vocabulary(command: &Command) -> HashSet<String> {
     }
     words.extend(command.get_subcommands().flat_map(vocabulary));
     words
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_commands_with_a_password_follow_from_the_grammar() {
+        let mut words = super::words_with_password();
+        words.sort();
+        assert_eq!(words, ["activate", "change-mfa", "change-password", "create", "login"]);
+    }
 }

@@ -6,7 +6,8 @@ use clap::{Parser, Subcommand};
 use super::redact::without_quoted_secrets;
 use super::{Command, grammar};
 use crate::tools::Intent;
-use crate::tools::advice::successor::{Successor, successor};
+use crate::tools::Successor;
+use crate::tools::advice::successor::successor;
 use crate::tools::outcome::{self, CommandError};
 
 /// The commands of a session: the same as on the command line, and quit
@@ -43,7 +44,7 @@ pub(crate) struct LineError {
     pub(crate) text: String,
     /// If the line has a command of the Client SDK 3 tools, the tip that says what to use in its place.
     pub(crate) successor: Option<String>,
-    kind: outcome::ErrorKind,
+    pub(super) kind: outcome::ErrorKind,
 }
 
 impl LineError {

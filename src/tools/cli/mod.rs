@@ -34,7 +34,9 @@ use clap::Subcommand;
 
 use crate::tools::Intent;
 
-pub(crate) use grammar::{accepts, command_name, command_name_in, first_words, is_command, names_command};
+pub(crate) use grammar::{
+    accepts, command_name, command_name_in, first_words, is_command, names_command, words_with_password,
+};
 pub(crate) use key::class_name;
 pub(crate) use language::language;
 pub use line::Line;

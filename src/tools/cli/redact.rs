@@ -1,13 +1,16 @@
 //! Keeps passwords out of the echo, the history and error messages.
 
+use std::sync::LazyLock;
+
 use super::{Quoting, grammar};
+use crate::tools::Tool;
 use crate::tools::passwords::shown_of_name;
 use crate::ui::{is_password_flag, redact_complete_line, redact_unknown_words};
 use protocol::user::name_in_pin;
 
-/// The words that name a command with a password, in this tool or in those of Client SDK 3.
-const WITH_PASSWORD: [&str; 6] =
-    ["login", "activate", "create", "change-password", "change-mfa", "changepswd"];
+/// The words that name a command with a password, in this tool or in the management console, in lowercase.
+static PASSWORD_COMMANDS: LazyLock<Vec<String>> =
+    LazyLock::new(|| [Tool::Cli, Tool::Cmu].map(Tool::words_with_password).concat());
 
 /// The minimum length of a password that an HSM accepts.
 const MIN_PASSWORD_LENGTH: usize = 7;
@@ -98,7 +101,7 @@ pub(crate) fn lacks_password(line: &str) -> bool {
 fn resembles_password_command(word: &str) -> bool {
     let word = word.to_ascii_lowercase();
     // Every line is tested, so the costly comparison comes last.
-    WITH_PASSWORD.iter().any(|name| {
+    PASSWORD_COMMANDS.iter().any(|name| {
         let may_be_typo = word.len().abs_diff(name.len()) <= 1 && word.get(..1) == name.get(..1);
         word.starts_with(name) || (may_be_typo && strsim::osa_distance(&word, name) <= 1)
     })

@@ -14,7 +14,7 @@ use crate::tools::advice::start_advice_after;
 use crate::tools::outcome::CommandResult;
 use crate::ui::waiting::watched;
 use crate::ui::{Console, Message};
-use client::cluster::{Dial, LoggedInUser};
+use client::cluster::{Dial, LoggedInUser, Permit};
 use client::interrupt::Interrupt;
 use client::{Client, Connection, Coverage, Error, Settings};
 use protocol::user::UserType;
@@ -122,6 +122,7 @@ impl<'a> Session<'a> {
             runtime,
             default_id,
         };
+        session.set_permit(Permit::Read);
         if session.default_id.is_some() {
             session.choose(None)?;
         }
@@ -158,6 +159,13 @@ impl<'a> Session<'a> {
         };
         swap(&mut self.current, entry);
         Ok(())
+    }
+
+    /// Sets the permit for the requests to all clusters.
+    pub(super) fn set_permit(&mut self, permit: Permit) {
+        for entry in [&mut self.current].into_iter().chain(&mut self.others) {
+            entry.cluster.set_permit(permit);
+        }
     }
 
     fn ids(&self) -> Vec<&str> {

@@ -8,7 +8,7 @@ use super::{COMMANDS, Command, Session};
 use crate::tools::advice::misplaced;
 use crate::tools::grammar::{LookupError, split};
 use crate::tools::outcome::{CommandResult, Outcome};
-use crate::tools::{self, Bearing, Restrictions, state};
+use crate::tools::{self, Bearing, Restrictions, Tool, state};
 use crate::ui::{Console, Input};
 
 impl tools::Session for Session<'_> {
@@ -40,7 +40,7 @@ impl tools::Session for Session<'_> {
             }
             Err(unknown) => {
                 report_unknown_command(self, &unknown, line);
-                self.result.bearing = Bearing::of_unknown(line, &COMMANDS.meant(&unknown), true);
+                self.result.bearing = Bearing::of_stray_line(line);
                 ("", Outcome::Failed)
             }
         };
@@ -51,7 +51,7 @@ impl tools::Session for Session<'_> {
 
         // With `--output json`, this prints the line's JSON record.
         self.record(name, &mask_stray_password(self.console, line), outcome);
-        self.result.finish(outcome)
+        self.finish_line(outcome)
     }
 
     fn skip_line(&mut self) {
@@ -93,9 +93,9 @@ fn report_unknown_command(session: &mut Session<'_>, unknown: &LookupError, line
     let has_line_editing = session.console.audience().screen.is_some();
     if has_line_editing && let Some(hint) = misplaced::other_mode(line, &session.prompt()) {
         explanation.hints = vec![hint];
-    }
-    for hint in &mut explanation.hints {
-        *hint = session.with_dev_dir(hint.clone(), "key_mgmt_util");
+    } else if explanation.tool == Some(Tool::Kmu) {
+        explanation.hints =
+            explanation.hints.drain(..).map(|hint| session.with_dev_dir(hint, Tool::Kmu)).collect();
     }
     session.reject(explanation);
 }

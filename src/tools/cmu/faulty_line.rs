@@ -4,6 +4,7 @@
 use super::advice::missing_type;
 use super::arguments::USER_TYPE;
 use super::{COMMANDS, Command, Outcome, Session};
+use crate::tools::Tool;
 use crate::tools::advice::misplaced::{self, Prompt};
 use crate::tools::grammar::{LookupError, UsageError};
 use crate::tools::outcome::ErrorKind;
@@ -15,11 +16,14 @@ pub(super) struct Explanation {
     kind: ErrorKind,
     /// The error in one line, which standard error shows with the line's place.
     pub(super) summary: String,
-    /// What a session prints before the details. It says no more than the summary.
+    /// The first line of a session's output, if the details do not begin with the error. The check shows the summary
+    /// instead.
     headline: String,
     /// The further lines of a session's output, each with its line ending.
     pub(super) details: String,
     pub(super) hints: Vec<String>,
+    /// The tool to which the hints send the user, if any.
+    pub(super) tool: Option<Tool>,
 }
 
 impl Explanation {
@@ -38,9 +42,9 @@ impl Explanation {
         *shown = redact_passwords(&mask_stray_password(console, word));
 
         let secret_word = secret_word(console);
-        let mut advice = misplaced::advice(word, Prompt::Console)
-            .or_else(|| misplaced::from_cli(line, Prompt::Console))
-            .or_else(|| misplaced::password_change(word, Prompt::Console, secret_word));
+        let hint = misplaced::for_unknown(line, Prompt::Console, secret_word);
+        let tool = hint.as_ref().and_then(|hint| hint.tool);
+        let mut advice = hint.map(|hint| hint.text);
         // On a development cluster, whose HSMs run inside a program, a command of `key_mgmt_util` that generates a key
         // can also run here, after `#! setup`.
         if is_dev
@@ -54,6 +58,7 @@ impl Explanation {
             headline: String::new(),
             details: format!("{masked}\n"),
             hints: Vec::from_iter(advice),
+            tool,
         }
     }
 
@@ -78,6 +83,7 @@ impl Explanation {
             headline: format!("{} failed: {shown}\n", command.name),
             details: format!("Syntax: {}\n", command.syntax()),
             hints: type_hint.into_iter().chain(usage_hint).collect(),
+            tool: None,
         }
     }
 }

@@ -43,15 +43,15 @@ mod syntax_check;
 mod tally;
 mod transfer;
 
-use super::Intent;
 pub(crate) use super::outcome::Outcome;
+use super::{Intent, Successor};
 pub(crate) use arguments::password::descriptor_in;
 pub(crate) use command::{Action, Command};
 pub use commands::COMMANDS;
 pub(crate) use commands::enable_e2e::{limited_lines, trusted_lines};
 pub(crate) use commands::help::help;
-pub use commands::help::{page, permission_lines, successor_line};
-pub(crate) use prompt::is_answer;
+pub use commands::help::{page, permission_lines};
+pub(crate) use prompt::{answers_a_prompt, is_answer};
 pub use session::{Caution, OnRefusal, Session};
 pub use startup::start_up;
 pub(crate) use stop::Stop;

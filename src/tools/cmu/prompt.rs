@@ -166,10 +166,14 @@ impl<T: Copy + PartialEq> Prompt<T> {
 /// Returns whether a line is an answer to one of the prompts, and not also a command.
 #[must_use]
 pub(crate) fn is_answer(line: &str) -> bool {
-    let answers_a_prompt = CONTINUE.parse(line).is_some()
+    answers_a_prompt(line) && COMMANDS.find(line.trim()).is_err()
+}
+
+/// Returns whether a line is an answer to one of the prompts.
+pub(crate) fn answers_a_prompt(line: &str) -> bool {
+    CONTINUE.parse(line).is_some()
         || RETRY_IGNORE_ABORT.parse(line).is_some()
-        || RETRY_ROLL_BACK_IGNORE.parse(line).is_some();
-    answers_a_prompt && COMMANDS.find(line.trim()).is_err()
+        || RETRY_ROLL_BACK_IGNORE.parse(line).is_some()
 }
 
 #[cfg(test)]

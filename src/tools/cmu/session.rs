@@ -21,7 +21,7 @@ use super::compare::RecentUsers;
 use super::fan_out::replication::ReplicationNotes;
 use super::{Stop, Tally};
 use crate::tools::sdk3::{IssuedToken, SessionCore};
-use crate::tools::{Intent, Permit, Restrictions};
+use crate::tools::{Intent, Restrictions};
 use crate::ui::{CarryOver, Console, Input, Reader};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
@@ -183,17 +183,7 @@ impl<'a> Session<'a> {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        self.execute_change(Permit::to_read::<O>(), scope, request)
-    }
-
-    /// Like [`execute`](Self::execute), for an operation that may change the HSMs.
-    pub(super) fn execute_change<O: Operation>(
-        &mut self,
-        permit: Permit,
-        scope: &[usize],
-        request: &PreparedRequest<O>,
-    ) -> Vec<ServerResult<O::Reply>> {
-        let responses = self.permitted(permit, async |cluster| cluster.execute(scope, request).await);
+        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
         for (number, response) in scope.iter().zip(&responses) {
             match response {
                 Ok(reply) => self.tally.done::<O>(*number, reply),
@@ -226,8 +216,7 @@ impl<'a> Session<'a> {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        let responses =
-            self.permitted(Permit::to_read::<O>(), async |cluster| cluster.execute(scope, request).await);
+        let responses = self.watched(async |cluster| cluster.execute(scope, request).await);
         for (number, response) in scope.iter().zip(&responses) {
             if let Err(failure) = response {
                 self.tally.failed(*number, failure);
@@ -305,9 +294,8 @@ impl<'a> Session<'a> {
 
     /// Returns the successful responses of these servers. Nothing is recorded as the command's result.
     pub(super) fn replies<O: Operation>(&mut self, scope: &[usize], operation: O) -> Vec<(usize, O::Reply)> {
-        let responses = self
-            .permitted(Permit::to_read::<O>(), async |cluster| cluster.read(scope, operation).await)
-            .unwrap_or_default();
+        let responses =
+            self.watched(async |cluster| cluster.read(scope, operation).await).unwrap_or_default();
         scope.iter().zip(responses).filter_map(|(number, response)| Some((*number, response.ok()?))).collect()
     }
 

@@ -1,7 +1,6 @@
 //! Looks up a command by its typed name.
 
 use super::{Command, HELP, Names, Table};
-use crate::tools::Intent;
 
 /// An error in looking up a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -66,15 +65,6 @@ impl<A: ?Sized> Table<A> {
     /// Works like [`find`](Self::find), without the costly search for a similar name.
     pub(crate) fn get(&self, word: &str) -> Option<&'static Command<A>> {
         if let [only] = self.matching(word).as_slice() { Some(only) } else { None }
-    }
-
-    /// Returns the intents of the commands that an unknown word may have meant.
-    pub(crate) fn meant(&self, unknown: &LookupError) -> Vec<Intent> {
-        let names = match unknown {
-            LookupError::Ambiguous { names, .. } => names.as_slice(),
-            LookupError::Nothing { nearest, .. } => nearest.as_slice(),
-        };
-        names.iter().filter_map(|name| Some(self.named(name)?.intent)).collect()
     }
 
     /// Returns all commands that the word may name. `?` names the help command.

@@ -29,8 +29,8 @@ pub(crate) use lookup::{LookupError, nearest};
 pub(crate) use parsed_args::{HELP, ParsedArgs, UsageError};
 pub(crate) use unknown::is_like_secret;
 
-use super::Intent;
 use super::passwords::PIN_AS_NAME;
+use super::{Intent, Successor};
 use protocol::quorum::Service;
 use protocol::user::name_in_pin;
 use protocol::{Access, Operation};
@@ -50,6 +50,8 @@ pub struct Command<A: ?Sized + 'static> {
     pub description: &'static str,
     /// An example command line.
     pub example: &'static str,
+    /// The command's equivalent in `cloudhsm-cli`.
+    pub successor: Successor,
     /// The permission that the HSMs require, or `None` if the command needs none. Such a command may still contact the
     /// HSMs, as `info`, `server` and `enable_e2e` do.
     pub permission: Option<Permission>,
@@ -57,20 +59,28 @@ pub struct Command<A: ?Sized + 'static> {
     pub build: fn(&ParsedArgs<'_>) -> Result<Box<A>, UsageError>,
 }
 
-/// The permission that the HSMs require for a command.
+/// Who may run a command, and where.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Permission {
     /// The users who may run the command.
     pub access: Access,
     /// The command's quorum service, that is, the class of operations that decides which approvals it needs.
     pub service: Option<Service>,
+    /// Whether the command works only in the console's server mode.
+    needs_server_mode: bool,
 }
 
 impl Permission {
     /// Returns the permission of the operation that a command performs.
     #[must_use]
     pub const fn of<O: Operation>() -> Self {
-        Self { access: O::ACCESS, service: O::SERVICE }
+        Self { access: O::ACCESS, service: O::SERVICE, needs_server_mode: false }
+    }
+
+    /// Limits the permission to the console's server mode.
+    #[must_use]
+    pub const fn in_server_mode(self) -> Self {
+        Self { needs_server_mode: true, ..self }
     }
 }
 
@@ -134,6 +144,11 @@ impl<A: ?Sized> Command<A> {
         if deletes { Intent::Delete } else { self.intent }
     }
 
+    /// Returns whether the command works only in the console's server mode.
+    pub(crate) fn needs_server_mode(&self) -> bool {
+        self.intent == Intent::SelectAll || self.permission.is_some_and(|it| it.needs_server_mode)
+    }
+
     /// Returns the command's password argument, if it has one.
     pub(crate) fn secret(&self) -> Option<&'static Argument> {
         self.arguments.iter().find(|argument| argument.kind.is_secret())
@@ -188,17 +203,6 @@ impl<A: ?Sized> Table<A> {
         let may_be_output =
             has_label && self.layout == Layout::InOrder && arguments.split_whitespace().count() == 1;
         is_unabbreviated && (arguments.trim_start() == HELP || (self.accepts(line) && !may_be_output))
-    }
-
-    /// Returns the values of a line's arguments that take a key.
-    pub(crate) fn key_words<'l>(&self, line: &'l str) -> Vec<&'l str> {
-        let (word, arguments) = split(line).unwrap_or_default();
-        let Some(Ok(args)) =
-            self.get(word).map(|command| ParsedArgs::read(self.layout, command.arguments, arguments))
-        else {
-            return Vec::new();
-        };
-        args.values().filter(|(argument, _)| argument.kind == Kind::Handle).map(|(_, word)| word).collect()
     }
 
     /// Returns the user IDs in a command's arguments.

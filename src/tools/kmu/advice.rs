@@ -2,7 +2,8 @@
 
 use super::{COMMANDS, Command, Session};
 use crate::tools::Intent;
-use crate::tools::advice::{after_login, did_you_mean, store_failure_hint};
+use crate::tools::Tool;
+use crate::tools::advice::{after_login, did_you_mean, is_for_co_to_unlock, store_failure_hint};
 use crate::tools::grammar::{Kind, ParsedArgs};
 use crate::tools::sdk3::ApprovalStatus;
 use crate::ui::sanitize::shown;
@@ -60,30 +61,7 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
         Refusal::NoSuchUser | Refusal::LoginFailure | Refusal::UserLockedOut => {
             let user_type = UserType::parse(value(Kind::UserType)?);
             let name = value(Kind::UserName)?;
-            let users: Vec<_> = replies(session.execute(&nodes, ListUsers));
-            let advice =
-                after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
-
-            let is_accepted_elsewhere = session
-                .cluster
-                .servers()
-                .iter()
-                .filter(|node| !nodes.contains(&node.number()))
-                .filter_map(Server::login)
-                .any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name));
-            if is_accepted_elsewhere && refusal == Refusal::LoginFailure {
-                return Some(SET_AGAIN.to_owned());
-            }
-            // `after_login` has no advice if none of the nodes that refused the login has listed the user. In that
-            // case, another node may have accepted the login, or the name may be misspelt.
-            let advice = advice.or_else(|| {
-                if is_accepted_elsewhere && refusal == Refusal::NoSuchUser {
-                    return Some(SYNC_USER.to_owned());
-                }
-                let may_log_in = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
-                did_you_mean(may_log_in, name).map(|text| format!("{text} {CREATE_USER}"))
-            });
-            Some(session.with_dev_dir(advice.unwrap_or(CREATE_USER.to_owned()), "cloudhsm_mgmt_util"))
+            Some(login_advice(session, refusal, &nodes, user_type, name))
         }
         // A quorum has not approved the operation, but the HSM does not say for which of the keys.
         Refusal::MxnAuthFailed => keys.iter().find_map(|key| approval_advice(session, command, *key, &nodes)),
@@ -104,6 +82,42 @@ pub(super) fn advice(session: &mut Session<'_>, command: &Command, arguments: &s
         Refusal::StoreFailure => Some(store_failure_hint()),
         _ => None,
     }
+}
+
+/// Returns advice for a user whose login these nodes have refused.
+fn login_advice(
+    session: &mut Session<'_>,
+    refusal: Refusal,
+    nodes: &[usize],
+    user_type: UserType,
+    name: &str,
+) -> String {
+    let users: Vec<_> = replies(session.execute(nodes, ListUsers));
+    let advice = after_login(&users, user_type, name, " in cloudhsm_mgmt_util", session.secret_word());
+
+    let is_accepted_elsewhere = session
+        .cluster
+        .servers()
+        .iter()
+        .filter(|node| !nodes.contains(&node.number()))
+        .filter_map(Server::login)
+        .any(|user| user.user_type == user_type && user.name.eq_ignore_ascii_case(name));
+    if is_accepted_elsewhere && refusal == Refusal::LoginFailure {
+        return SET_AGAIN.to_owned();
+    }
+    if let Some(advice) = advice.as_ref().filter(|_| !is_for_co_to_unlock(&users, user_type, name)) {
+        return advice.clone();
+    }
+    // `after_login` has no advice if none of the nodes that refused the login has listed the user. In that
+    // case, another node may have accepted the login, or the name may be misspelt.
+    let advice = advice.or_else(|| {
+        if is_accepted_elsewhere && refusal == Refusal::NoSuchUser {
+            return Some(SYNC_USER.to_owned());
+        }
+        let may_log_in = users.iter().flatten().filter(|user| session.logins.include(user.user_type));
+        did_you_mean(may_log_in, name).map(|text| format!("{text} {CREATE_USER}"))
+    });
+    session.with_dev_dir(advice.unwrap_or(CREATE_USER.to_owned()), Tool::Cmu)
 }
 
 /// Returns advice for a new key with an ID. The HSM does not say that the ID is its reason for the refusal, and the key

@@ -2,10 +2,10 @@
 //! else.
 
 use super::{COMMANDS, Session, run_line};
-use crate::tools::advice::misplaced::{self, Prompt};
+use crate::tools::advice::misplaced::{self, Hint, Prompt};
 use crate::tools::grammar::split;
 use crate::tools::outcome::CommandResult;
-use crate::tools::{self, Restrictions, state};
+use crate::tools::{self, Restrictions, Tool, state};
 use crate::ui::{Console, Input};
 
 impl tools::Session for Session<'_> {
@@ -29,14 +29,12 @@ impl tools::Session for Session<'_> {
         let outcome = run_line(self, line, &restrictions);
         if let Some((word, _)) = split(line)
             && COMMANDS.find(word).is_err()
-            && let Some(advice) = misplaced::advice(word, Prompt::Keys)
-                .or_else(|| misplaced::from_cli(line, Prompt::Keys))
-                .or_else(|| misplaced::password_change(word, Prompt::Keys, self.secret_word()))
+            && let Some(Hint { text, tool }) = misplaced::for_unknown(line, Prompt::Keys, self.secret_word())
         {
-            let advice = self.with_dev_dir(advice, "cloudhsm_mgmt_util");
-            self.console.hint(&advice);
+            let text = if tool == Some(Tool::Cmu) { self.with_dev_dir(text, Tool::Cmu) } else { text };
+            self.console.hint(&text);
         }
-        self.result.finish(outcome)
+        self.finish_line(outcome)
     }
 
     /// Disconnects silently, as AWS's tool does.

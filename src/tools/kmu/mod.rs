@@ -28,7 +28,7 @@ mod template;
 mod transport;
 mod wrapping;
 
-use super::Intent;
+use super::{Intent, Successor};
 pub(crate) use build::Build;
 pub(crate) use code::{Code, NodeState};
 pub(crate) use command::{Action, Command};

@@ -9,7 +9,7 @@ use super::{Action, COMMANDS, Command, Session};
 use crate::tools::grammar::{ParsedArgs, UsageError, split};
 use crate::tools::outcome::{ErrorKind, Outcome};
 use crate::tools::sdk3::{NameError, Typed, UserList};
-use crate::tools::{Bearing, Intent, Permit, Restrictions};
+use crate::tools::{Bearing, Intent, Restrictions};
 use crate::ui::{redact_complete_line, redact_every_word};
 
 /// Runs a line. An unknown command prints the list of commands, and invalid arguments print the command's help page.
@@ -33,6 +33,7 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
     let command = match COMMANDS.find(word) {
         Ok(command) => command,
         Err(unknown) => {
+            session.result.bearing = Bearing::of_stray_line(line);
             // AWS's KMU prints only the list of commands, so a log would not show what went wrong. This tool also
             // quotes the line, and masks every word of it if the whole line may be a password.
             let line = line.trim_ascii();
@@ -43,7 +44,6 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
             };
             session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
-            session.result.bearing = Bearing::of_unknown(&line, &COMMANDS.meant(&unknown), false);
             return Outcome::Failed;
         }
     };
@@ -61,7 +61,10 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
 
     session.result.bearing = command.intent.bearing();
     match (action, restrictions.permit(command.intent.step())) {
-        (Ok(action), Ok(permit)) => return run_action(permit, session, command, arguments, action),
+        (Ok(action), Ok(permit)) => {
+            session.cluster.set_permit(permit);
+            return run_action(session, command, arguments, action);
+        }
         (Ok(_), Err(reason)) => {
             session.print(&format!("\n\tError: {reason}\n"));
             session.fail(ErrorKind::Withheld, &format!("{} failed: {reason}", command.name));
@@ -72,7 +75,6 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
 }
 
 fn run_action(
-    _: Permit,
     session: &mut Session<'_>,
     command: &Command,
     arguments: &str,

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use super::attest::{ATTEST, AsExpected};
 use super::create::{Conditions, KeyReport, create};
-use super::{COMMANDS, Code, CommandOutput, Intent, Session, Stop, frame};
+use super::{COMMANDS, Code, CommandOutput, Session, Stop, frame};
+use crate::tools::Step;
 use crate::tools::advice::length_advice;
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError, split};
 use crate::tools::outcome::Origin;
@@ -139,7 +140,7 @@ impl Template {
 /// Returns whether a line has a command that creates keys, and does not ask for session keys.
 pub(crate) fn makes_token_keys(line: &str) -> bool {
     let (word, arguments) = split(line).unwrap_or_default();
-    let Some(command) = COMMANDS.get(word).filter(|command| command.intent == Intent::Change) else {
+    let Some(command) = COMMANDS.get(word).filter(|command| command.intent.step() == Step::Change) else {
         return false;
     };
     ParsedArgs::read(COMMANDS.layout, command.arguments, arguments)

@@ -10,12 +10,13 @@ use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
 use super::key_source::KeySource;
+use crate::tools::Tool;
 use crate::tools::command_log::CommandLog;
 use crate::tools::grammar::CompletionData;
 use crate::tools::outcome::{CommandResult, ErrorKind, Outcome};
 use crate::ui::waiting::watched;
 use crate::ui::{Console, Input, InputKind, Message, Verbosity, without_log};
-use client::cluster::{Cluster, Dial, MissedMembers, Owner, authenticated_users};
+use client::cluster::{Cluster, Dial, MissedMembers, Owner, Permit, authenticated_users};
 use client::interrupt::Interrupt;
 use files::config::Config;
 use files::{AccessLog, Protection};
@@ -27,7 +28,7 @@ use wire::Limits;
 pub struct SessionCore<'a> {
     /// The session's input and output.
     pub console: &'a mut dyn Console,
-    /// The configured HSMs.
+    /// The configured HSMs. They get a change only while a command runs that has obtained the permit for it.
     pub cluster: Cluster,
     /// The entries of the configuration files, including the disabled ones. `None` if the servers come from elsewhere.
     pub(crate) config: Option<Config>,
@@ -52,11 +53,12 @@ impl<'a> SessionCore<'a> {
     /// Returns a core whose connections `runtime` drives. `name` formats an HSM for progress messages.
     pub fn new(
         console: &'a mut dyn Console,
-        cluster: Cluster,
+        mut cluster: Cluster,
         interrupt: Interrupt,
         runtime: Rc<Runtime>,
         name: fn(usize, &Dial) -> String,
     ) -> Self {
+        cluster.set_permit(Permit::Read);
         Self {
             console,
             cluster,
@@ -111,6 +113,12 @@ impl<'a> SessionCore<'a> {
         }
     }
 
+    /// Ends the current line and its permit, and returns the line's result.
+    pub(crate) fn finish_line(&mut self, outcome: Outcome) -> CommandResult {
+        self.cluster.set_permit(Permit::Read);
+        self.result.finish(outcome)
+    }
+
     /// Prints text that is neither a result nor a failure.
     pub(crate) fn print_unless_quiet(&mut self, text: &str) {
         self.verbosity.print_unless_quiet(self.console, text);
@@ -134,12 +142,12 @@ impl<'a> SessionCore<'a> {
 
     /// Extends advice that sends the user to `other_tool`. On a development cluster, that tool would start a cluster of
     /// its own with `--dev`, so the added line says how both tools can share one cluster.
-    pub(crate) fn with_dev_dir(&self, advice: String, other_tool: &str) -> String {
-        // The advice is plain text, so the only sign that it refers to the other tool is that tool's name.
-        if !self.is_dev() || !advice.contains(other_tool) {
+    pub(crate) fn with_dev_dir(&self, advice: String, other_tool: Tool) -> String {
+        if !self.is_dev() {
             return advice;
         }
         if self.is_in_check {
+            let other_tool = other_tool.name();
             return format!(
                 "{advice}\nTo use {other_tool} on this cluster, run check again with --prompt=LINE, where LINE has a \
                  command of that tool"

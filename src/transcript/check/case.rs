@@ -59,15 +59,9 @@ impl Case {
         matches!(self.verdict, Verdict::Passed | Verdict::Updated | Verdict::Skipped)
     }
 
-    /// Returns whether the file's run was stopped to protect the cluster, in which case no later file may run.
-    pub(crate) fn has_stopped(&self) -> bool {
-        self.findings.iter().any(|finding| finding.kind == FindingKind::Stopped)
-    }
-
-    /// Returns whether an update was refused, or has saved a new failure.
-    pub(crate) fn invites_another_update(&self) -> bool {
-        !self.is_success()
-            || self.findings.iter().any(|it| matches!(it.kind, FindingKind::ExpectsFailures(_)))
+    /// Returns whether a login has failed on a lasting cluster, in which case no later file may run.
+    pub(crate) fn has_failed_login(&self) -> bool {
+        self.findings.iter().any(|finding| finding.kind == FindingKind::FailedLogin)
     }
 
     /// Returns the lines for standard error. They omit the finding that the output differs, because the diff already

@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use files::limit;
 
 use super::search::Found;
-use super::verdict::Verdict;
-use crate::runner::CheckMode;
+use super::verdict::{CheckMode, Verdict};
 use crate::runner::Setup;
 use crate::transcript::text_file::TextFile;
 use crate::transcript::{FindingKind, Runbook};

@@ -1,12 +1,20 @@
 //! Decides the verdict of `check` on a file. The verdict follows from the findings alone, which are the differences,
 //! errors and warnings that reading and playing the file have produced.
 
-use crate::runner::CheckMode;
 use crate::transcript::{FailureKind, Finding, FindingKind, Kind, Playback, Severity};
 
 /// The maximum number of unplayed lines that a report names. An unplayed line should have had an effect, but had none.
 /// After the first such line, the others are usually its consequence.
 const MAX_UNPLAYED: usize = 10;
+
+/// What `check` does with output that differs from the file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CheckMode {
+    Check,
+    Update,
+    /// An update that also accepts commands which newly fail, even for lack of an answer.
+    AcceptFailures,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -174,8 +182,11 @@ mod tests {
 
     #[test]
     fn findings_are_in_the_order_of_the_file() {
-        let findings =
-            vec![FindingKind::NoCommand.into(), FindingKind::Stopped.at(34), FindingKind::Stopped.at(2)];
+        let findings = vec![
+            FindingKind::NoCommand.into(),
+            FindingKind::FailedLogin.at(34),
+            FindingKind::FailedLogin.at(2),
+        ];
         let lines: Vec<_> = judge(findings, CheckMode::Check).1.iter().map(|finding| finding.line).collect();
         assert_eq!(lines, [Some(2), Some(34), None]);
     }

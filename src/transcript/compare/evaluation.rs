@@ -1,35 +1,28 @@
 //! Compares each command's output with what the file shows, and decides whether a command's failure was expected. The
 //! file is a transcript, which has whole sessions, or a Markdown [page](crate::transcript#terms), which may show only
 //! excerpts.
-//!
-//! A run is evaluated at its end. If it has to stop at the first difference or failure, it is evaluated after each
-//! command.
 
 use std::collections::HashMap;
 use std::mem::{Discriminant, discriminant};
 
-use super::doubt::{changed_name, first_doubt, is_promptless, other_handles};
 use super::excerpt::{Compared, Excerpt, Omissions, is_whole_banner};
 use super::failure_words::{is_worse, shows_failure};
 use super::part::{Strictness, words};
 use super::reason::{reason, remedy, shell_explanation, shows_cause};
+use super::stale_lines::{changed_name, is_promptless, shows_other_handle};
 use super::tolerance::random::Unrepeatable;
 use super::tolerance::{handles, hints, key_lengths};
 use super::whole::{Change, Comparison, differ, removed_lines, unchanged};
-use crate::runner::Hazard;
 use crate::tools::outcome::{ErrorKind, Outcome};
 use crate::transcript::password::login_name;
 
 use crate::transcript::failure::{Failure, FailureKind};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::{Form, Guess};
-use crate::transcript::gap::Gap;
 use crate::transcript::journal::{Command, Entry, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis, is_open_confirmation, resembles_input};
 use crate::transcript::missing_answer::InventedAnswer;
-use crate::transcript::named_handles::NamedHandles;
 use crate::transcript::parsed::{ParsedLine, Source};
-use protocol::key::KeyHandle;
 
 /// The results of comparing a run with its file, as far as the run has been evaluated.
 pub(crate) struct Evaluation {
@@ -41,8 +34,6 @@ pub(crate) struct Evaluation {
     /// Whether the file shows any output below its first command. A file with only prompts and commands is really a
     /// script, and expects nothing.
     expects_output: bool,
-    /// The handles that the file's commands name, by line number.
-    named_handles: NamedHandles,
     /// The changes that would make the file match. `compared[i]` belongs to `Log::entries[i]`.
     pub(crate) compared: Vec<Vec<Change>>,
     /// Each [`Compared::last_match`], by the line number at which its excerpt begins.
@@ -62,8 +53,6 @@ pub(crate) struct Evaluation {
     pub(crate) has_command: bool,
     /// The kinds of explanations that are not to be given any more, because they were given already, or would mislead.
     withheld_explanations: Vec<Discriminant<FindingKind>>,
-    /// The line at which the stop rule has ended the run.
-    pub(crate) stopped_at: Option<usize>,
 }
 
 impl Evaluation {
@@ -71,9 +60,7 @@ impl Evaluation {
         let mut after_banner =
             parsed_lines.iter().skip_while(|parsed| parsed.command().is_none() && !parsed.compares_file());
         let text: String = parsed_lines.iter().flat_map(|parsed| [&parsed.text, "\n"]).collect();
-        let input = (1..).zip(parsed_lines).filter(|(_, parsed)| parsed.kind != LineKind::Output);
         Self {
-            named_handles: NamedHandles::of(input.map(|(number, parsed)| (number, parsed.text.as_str()))),
             form,
             comparison: Comparison::new(&text, strictness),
             hsms: Vec::new(),
@@ -89,7 +76,6 @@ impl Evaluation {
             is_on_test_cluster: false,
             has_command: false,
             withheld_explanations: Vec::new(),
-            stopped_at: None,
         }
     }
 
@@ -123,7 +109,7 @@ impl Evaluation {
             for ((at, output), changes) in group.iter().zip(self.compare(log, command, &outputs)) {
                 if differ(&changes) {
                     differs = true;
-                    self.note_difference(log, command, output, &changes);
+                    self.note_difference(command, output, &changes);
                 }
                 if let Some(slot) = self.compared.get_mut(*at) {
                     *slot = changes;
@@ -143,7 +129,7 @@ impl Evaluation {
             if let Some(command) = command
                 && command_index == Some(self.judged)
             {
-                self.judge(log, command, &outputs, differs);
+                self.judge(command, &outputs, differs);
             }
         }
 
@@ -151,12 +137,7 @@ impl Evaluation {
     }
 
     /// Records that a piece of output differs, with the warnings and explanations that the difference calls for.
-    fn note_difference(&mut self, log: &Log, command: Option<&Command>, output: &Output, changes: &[Change]) {
-        if let Some((hazard, line)) = first_doubt(command, output, changes) {
-            log.guard.note_line(hazard, line);
-        }
-        let hazard = if shows_nothing(&output.expected) { Hazard::NewOutput } else { Hazard::Difference };
-        log.guard.note_line(hazard, command.map_or(output.number.max(1), |it| it.number));
+    fn note_difference(&mut self, command: Option<&Command>, output: &Output, changes: &[Change]) {
         let removed = removed_lines(output.number, changes);
         for (number, text) in &removed {
             self.findings
@@ -164,19 +145,10 @@ impl Evaluation {
         }
 
         let Some(command) = command else { return };
-        let outdated = Vec::from_iter(removed.iter().flat_map(|(_, line)| other_handles(line, command)));
-        let mut handles = outdated.iter().filter_map(|number| u32::try_from(*number).ok().map(KeyHandle));
-        // A lasting cluster counts as a test cluster if `CLOUDHSM_CLUSTER_DIR` names it, but still has its older keys.
-        if !self.is_on_test_cluster || log.guard.policy().is_protective() {
-            // An older key may have the handle that the file shows. An update must neither act on that key, nor hide
-            // the difference from later runs. A warning stops the update here, and leaves the file unchanged.
-            let named = handles.find(|handle| {
-                self.named_handles.is_below(command.number, *handle)
-                    || log.guard.is_named_by_later_file(*handle)
-            });
-            self.findings.extend(named.map(|handle| FindingKind::NamedHandle(handle.0).at(command.number)));
-        }
-        if self.form.hides_directives() && self.is_on_test_cluster && !outdated.is_empty() {
+        if self.form.hides_directives()
+            && self.is_on_test_cluster
+            && removed.iter().any(|(_, line)| shows_other_handle(line, command))
+        {
             self.findings.push(FindingKind::OtherHandle.at(command.number));
             // The commands below will not find the key under the page's handle. The suggestion to generate the key in a
             // setup would mislead.
@@ -188,7 +160,7 @@ impl Evaluation {
     /// anything.
     fn judge_commands_without_output(&mut self, log: &Log, end: usize) {
         for command in log.commands.get(self.judged..end).unwrap_or_default() {
-            self.judge(log, command, &[], false);
+            self.judge(command, &[], false);
         }
     }
 
@@ -258,7 +230,7 @@ impl Evaluation {
             return lost_steps.next().is_none();
         }
         for (number, _) in lost_steps {
-            self.findings.push(FindingKind::LostStep(Gap::LOST_STEP).at(number));
+            self.findings.push(FindingKind::LostStep.at(number));
         }
         true
     }
@@ -296,7 +268,7 @@ impl Evaluation {
 
     /// Records a command's outcome: a failure and whether the file expects it, or a success where the file shows a
     /// failure. `differs` tells whether the command's output differs from the file.
-    fn judge(&mut self, log: &Log, command: &Command, outputs: &[&Output], differs: bool) {
+    fn judge(&mut self, command: &Command, outputs: &[&Output], differs: bool) {
         self.judged += 1;
         let is_shown = |output: &&Output| {
             output.expected.lines().any(|line| !line.trim().is_empty() && !is_ellipsis(line))
@@ -321,7 +293,6 @@ impl Evaluation {
         if is_success {
             if shows_failure(&expected, command.line()) && !shows_failure(&printed, command.line()) {
                 self.findings.push(FindingKind::NowSucceeds.at(command.number));
-                log.guard.note_line(Hazard::Regression, command.number);
             }
             return;
         }
@@ -348,10 +319,7 @@ impl Evaluation {
             FailureKind::Expected
         };
 
-        if kind == FailureKind::Expected {
-            log.guard.excuse(command.number);
-        } else if kind == FailureKind::Regression {
-            log.guard.note_line(Hazard::Regression, command.number);
+        if kind == FailureKind::Regression {
             self.findings.extend(shell_explanation(command));
             if self.form.hides_directives() && self.is_on_test_cluster {
                 self.explain(command, &printed);

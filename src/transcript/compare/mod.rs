@@ -7,7 +7,6 @@
 //! whose wildcards are described in `pattern`. [`tolerance`] lists the differences that do not count.
 
 mod align;
-pub(super) mod doubt;
 pub(super) mod evaluation;
 pub(super) mod excerpt;
 pub(super) mod failure_words;
@@ -16,6 +15,7 @@ pub(super) mod part;
 pub(super) mod pattern;
 pub(super) mod reason;
 mod repair_advice;
+pub(super) mod stale_lines;
 pub(super) mod stop;
 pub(super) mod tolerance;
 pub(super) mod whole;

@@ -5,7 +5,7 @@ use super::failure_words::shows_failure;
 use crate::tools::Tool;
 use crate::tools::advice::misplaced::program_named;
 use crate::tools::outcome::ErrorKind;
-use crate::transcript::finding::{Finding, FindingKind};
+use crate::transcript::finding::{Finding, FindingKind, NO_PASSWORD};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Command, Log};
 use crate::transcript::line::{named_tool, prompt_of};
@@ -18,10 +18,9 @@ const HIDDEN_ACTIVATION: &str = "<!-- #! setup loginHSM CO admin password1 -->";
 
 /// Returns why a command has failed.
 pub(super) fn reason(command: &Command, printed: &str, form: Form) -> String {
-    if let Some(missing) = command.missing_answer
-        && form.may_omit_answers()
-    {
-        return missing.reason_in_page().to_owned();
+    // The confirmations that a page omits are answered, so only a password can be missing.
+    if command.missing_answer.is_some() && form.may_omit_answers() {
+        return NO_PASSWORD.to_owned();
     }
     let Some(error) = &command.result.error else {
         let line = printed.lines().find(|line| shows_failure(line, command.line()));

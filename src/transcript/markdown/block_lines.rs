@@ -10,10 +10,9 @@ use super::{LeftOut, shell_line};
 use crate::tools::{Tool, cli};
 use crate::transcript::banner;
 use crate::transcript::finding::FindingKind;
-use crate::transcript::gap::Gap;
 use crate::transcript::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_help, is_open_confirmation,
-    is_password_prompt, prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_open_confirmation, is_password_prompt,
+    prompt_of,
 };
 use crate::transcript::parsed::{ParsedLine, Source};
 use crate::transcript::password::is_masked_answer;
@@ -107,9 +106,6 @@ impl Reader {
     /// Records a line that stands above its block's first prompt. The line is compared as more output of the block
     /// above, but it may be a caption or a shell command, so no update may remove it.
     fn note_caption(&mut self, index: usize) {
-        let command_above = self.last_command.and_then(|at| self.layout.lines.get(at)?.parsed.command());
-        // The output of a help command is not compared, so below help the line is simply left out.
-        let is_uncompared = command_above.is_some_and(|(tool, typed)| is_help(tool, typed));
         let Some(line) = self.layout.lines.get_mut(index) else { return };
         if self.turns.is_in_banner || self.is_in_file {
             return;
@@ -117,9 +113,6 @@ impl Reader {
         line.may_be_prose = true;
         if line.parsed.kind == LineKind::Output {
             self.page.captions.push(index + 1);
-            if is_uncompared {
-                self.page.gaps.push((index + 1, Gap::LINE));
-            }
         }
     }
 

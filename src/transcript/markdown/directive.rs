@@ -14,8 +14,6 @@ pub(crate) enum PageDirective<'a> {
     RunBlock,
     /// `output`: the next block continues the last one that ran.
     Output,
-    /// `real`: any rehearsal that the page has started above is over.
-    Real,
     /// `var new password=password2`: a name and its value, or `None` if they are malformed.
     Variable(Option<(&'a str, &'a str)>),
     /// `shell cd ssh`: the words with which shell commands begin.
@@ -36,7 +34,6 @@ impl<'a> PageDirective<'a> {
             ("run", "") => Some(Self::RunBlock),
             ("run", line) => Some(Self::Run(line)),
             ("output", "") => Some(Self::Output),
-            ("real", "") => Some(Self::Real),
             ("shell", words) => Some(Self::Shell(words)),
             ("var", assignment) => {
                 let parts = assignment.split_once('=').map(|(name, value)| (name.trim(), value.trim()));

@@ -12,7 +12,6 @@ use super::shell_line::{Invocation, before_operator, ends_with_grep, tool_of_pro
 use super::stray::{Place, without_markers};
 use crate::tools::{Tool, cli};
 use crate::transcript::finding::FindingKind;
-use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, command, shell_command};
 
 /// Commands of the tools that a shell has too. They change nothing, so without a prompt they do not count as lost.
@@ -26,7 +25,7 @@ impl Reader {
             let is_unread =
                 file_lines.iter().all(|line| matches!(line.parsed.kind, LineKind::Blank | LineKind::Comment));
             if is_unread && is_command_in_any_form(&lines.text, block.place()) {
-                self.page.warnings.push(FindingKind::LostStep(Gap::LOST_STEP).at(lines.indices.start + 1));
+                self.page.warnings.push(FindingKind::LostStep.at(lines.indices.start + 1));
             }
         }
     }

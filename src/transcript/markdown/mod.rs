@@ -28,13 +28,11 @@ mod blocks;
 mod comments;
 mod directive;
 mod element;
-mod guard;
 mod html;
 mod lost_step;
 mod placeholders;
 mod prose;
 mod reader;
-mod rehearsal;
 mod run_block;
 mod run_line;
 mod shell_line;
@@ -49,10 +47,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::compare::pattern::ESCAPE;
 use super::finding::Finding;
-use super::gap::Gap;
 use super::line::{LineKind, answer, command, is_fence};
 use super::parsed::Assignment;
-use crate::tools::Tool;
 use spellings::Spellings;
 use stray::Place;
 
@@ -63,8 +59,6 @@ pub(super) use directive::PageDirective;
 pub(super) use lost_step::begins_command;
 pub(super) use placeholders::Values;
 pub(super) use reader::read;
-pub(super) use rehearsal::rehearsal_in_page;
-pub(crate) use rehearsal::{is_rehearsal_in_prose, rehearsal_in_lines};
 
 /// What reading a page has found out, besides its lines and turns. A line's *number* counts from 1, and its *index*
 /// from 0.
@@ -72,9 +66,6 @@ pub(crate) use rehearsal::{is_rehearsal_in_prose, rehearsal_in_lines};
 pub(crate) struct Page {
     /// What does not run, with the number of its first line.
     pub(crate) left_out: Vec<(usize, LeftOut)>,
-    /// Code that is left out although no `#! skip` or `#! shell` says so, with the number of its first line. On a
-    /// cluster that keeps its changes, a gap above a deletion gets a warning.
-    pub(super) gaps: Vec<(usize, Gap)>,
     /// The numbers of the lines that stand above their block's first prompt, in order. These lines are compared as more
     /// output of the block above, although they may be a caption or a shell command.
     pub(super) captions: Vec<usize>,
@@ -82,16 +73,10 @@ pub(crate) struct Page {
     pub(super) code_lines: BTreeSet<usize>,
     /// The indices of the lines in the code blocks that run.
     pub(super) running_lines: BTreeSet<usize>,
-    /// The indices of the lines in the code blocks that `#! skip` leaves out.
-    skipped_lines: BTreeSet<usize>,
     /// The indices of the directives that were read.
     pub(super) directive_lines: BTreeSet<usize>,
-    /// The tools that the page's shell commands start, each with the configuration that the command names, if any.
-    starts: Vec<(Tool, Option<String>)>,
     /// The words that `#! shell` has declared, each with the number of the first line that declares it.
     shell_words: HashMap<String, usize>,
-    /// The indices of the lines with `#! real`.
-    real_lines: BTreeSet<usize>,
     pub(super) spellings: Spellings,
     pub(crate) errors: Vec<Finding>,
     pub(crate) warnings: Vec<Finding>,

@@ -13,7 +13,7 @@ use protocol::Secret;
 use protocol::user::FIRST_PASSWORD;
 
 use crate::hsms::ClusterKind;
-use crate::runner::Action;
+use crate::runner::{Action, Directive};
 use crate::tools::Tool;
 use crate::tools::cli::Quoting;
 use crate::transcript::compare::pattern::{ANY, ESCAPE, literal, split_wildcard};
@@ -125,6 +125,13 @@ impl Values {
         {
             if line.parsed.kind != LineKind::Continuation {
                 typed.clear();
+            }
+            // A directive that is passed over needs no values, but must still be valid.
+            if line.parsed.kind == LineKind::Directive
+                && let sample = with_sample_values(&line.parsed.text)
+                && Directive::in_line(&sample).is_some_and(|it| it.is_passed_over_on(cluster))
+            {
+                line.parsed.text = sample;
             }
             values.fill_input(index, line, &mut typed, &sources, errors);
         }

@@ -12,7 +12,6 @@ use super::html::{Context, Renderer};
 use super::lost_step::is_command_in_any_form;
 use super::stray::{self, Place};
 use crate::transcript::finding::FindingKind;
-use crate::transcript::gap::Gap;
 
 impl Region<'_> {
     /// Returns the elements outside code and comments. Steps are grouped by paragraph or HTML block.
@@ -100,7 +99,7 @@ fn stray_in(index: usize, rendered: &[(String, Context)]) -> Option<Stray> {
     let stray = |(line, context): &(String, Context)| {
         let finding = match (stray::in_prose(line), context) {
             (None, Context::Preformatted) if is_command_in_any_form(line, Place::Code) => {
-                Some(FindingKind::LostStep(Gap::IN_PRE))
+                Some(FindingKind::LostStepInPre)
             }
             (None, _) => return None,
             (Some(error), Context::Preformatted) => Some(error),

@@ -18,7 +18,6 @@ use crate::tools::advice::misplaced::program_named;
 use crate::transcript::banner;
 use crate::transcript::failure::UnplayedReason;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT};
-use crate::transcript::gap::Gap;
 use crate::transcript::line::{LineKind, answer, command, is_password_prompt, redacted, tool_of};
 use crate::transcript::parsed::{Assignment, ParsedLine, Source, Turn};
 use crate::transcript::read::layout::{Layout, Line, Role};
@@ -177,8 +176,7 @@ impl Reader {
                 self.is_skip_distant = true;
             }
             Element::Code(block) => self.read_block(&block),
-            Element::Preformatted(first, _) => self.page.gaps.push((first + 1, Gap::PRE)),
-            Element::Heading(_) => {}
+            Element::Heading(_) | Element::Preformatted(..) => {}
             Element::UnreadDirective(index) => {
                 self.page.quotes_test = true;
                 self.page.warnings.push(FindingKind::UnreadDirective.at(index + 1));
@@ -199,7 +197,7 @@ impl Reader {
                         self.page.has_bare_step = true;
                     }
                     match finding {
-                        Some(warning @ (FindingKind::LostStep(_) | FindingKind::LikeStep)) => {
+                        Some(warning @ (FindingKind::LostStepInPre | FindingKind::LikeStep)) => {
                             self.page.warnings.push(warning.at(index + 1));
                         }
                         Some(error) => self.fail(index, error),
@@ -217,7 +215,6 @@ impl Reader {
             Some(PageDirective::Skip) => self.set_pending(index, Mode::Skip),
             Some(PageDirective::RunBlock) => self.set_pending(index, Mode::RunBlock),
             Some(PageDirective::Output) => self.set_pending(index, Mode::Output),
-            Some(PageDirective::Real) => drop(self.page.real_lines.insert(index)),
             Some(PageDirective::Run(typed)) => self.read_run_line(index, typed, Source::Hidden),
             Some(PageDirective::Variable(None)) => self.fail(index, FindingKind::Malformed("var NAME=VALUE")),
             Some(PageDirective::Shell(words)) => self.page.add_shell_words(index + 1, words),
@@ -328,8 +325,6 @@ impl Reader {
         }
 
         self.read_lines(block, mode);
-        let gaps = self.gaps_in(block);
-        self.page.gaps.extend(gaps);
         self.find_lost_steps(block);
     }
 
@@ -353,12 +348,6 @@ impl Reader {
     fn leave_out(&mut self, block: &CodeBlock) {
         let language = block.language().map(str::to_owned);
         self.page.left_out.push((block.start + 1, LeftOut::Block(language)));
-        // The indented body of a note, such as `!!! warning`, is prose. It is no gap, because `#! skip` passes over
-        // prose, and so the author could not silence the warning.
-        let is_note_body = block.info.is_none() && block.may_be_prose;
-        if !self.gaps_in(block).is_empty() && !is_note_body {
-            self.page.gaps.push((block.start + 1, Gap::BLOCK));
-        }
         for (span, line) in block.lines.iter().zip(block.text.lines()) {
             if matches!(Action::in_line(line), Some(Action::Cluster(..))) {
                 self.page.quotes_test = true;

@@ -72,8 +72,7 @@ pub(super) fn read(line: &str, current: Option<Tool>) -> Result<RunLine<'_>, Fin
     }
 
     let is_for_shell = after_prompt.is_some();
-    let names_login =
-        words(text).iter().any(|word| LOGIN_VARIABLES.contains(&word.split('=').next().unwrap_or(word)));
+    let names_login = words(text).into_iter().any(is_login_variable);
     match first_word(text) {
         ("export" | "unset", _) if names_login => return read_export(text).ok_or(FindingKind::NeedsShell),
         ("export" | "sudo", arguments) if !arguments.is_empty() => return Ok(RunLine::Shell),
@@ -126,6 +125,16 @@ fn read_export(line: &str) -> Option<RunLine<'_>> {
     let mut assignments: Assignments<'_> = words(arguments).into_iter().map(set).collect::<Option<_>>()?;
     assignments.retain(|(name, _)| LOGIN_VARIABLES.contains(name));
     (!needs_shell(line)).then_some(RunLine::Export(assignments))
+}
+
+/// Returns whether a line has an `export` or an `unset` of a login variable, wherever that stands.
+pub(super) fn exports_login(line: &str) -> bool {
+    words(line).into_iter().skip_while(|word| !["export", "unset"].contains(word)).any(is_login_variable)
+}
+
+/// Accepts `CLOUDHSM_PIN` and `CLOUDHSM_PIN=x`; rejects `PIN=$CLOUDHSM_PIN`.
+fn is_login_variable(word: &str) -> bool {
+    LOGIN_VARIABLES.contains(&word.split('=').next().unwrap_or(word))
 }
 
 /// Returns whether a line for a shell goes on in the next one before it has named a tool.

@@ -2,21 +2,15 @@
 //! its words and pipes, `sudo`, assignments, and the call of a tool.
 
 use super::placeholders::{placeholders, with_sample_values};
+use crate::tools::Tool;
 use crate::tools::cli::{self, Quoting};
-use crate::tools::{Tool, takes_value};
 use crate::transcript::line::shell_command;
 
 /// The characters of a shell's pipes, lists, redirections and subshells.
 const OPERATORS: [char; 7] = ['|', '&', ';', '<', '>', '(', ')'];
 
-/// The environment variable that names a configuration file, and so can choose another cluster.
-pub(super) const CONFIG_VARIABLE: &str = "CLOUDHSM_CONFIG_FILENAME";
-
 /// The options that give the console its commands.
-pub(super) const SCRIPT_OPTIONS: [&str; 4] = ["-c", "-f", "--command", "--file"];
-
-/// The short options that give a tool no commands.
-const HARMLESS_SHORT_OPTIONS: [&str; 3] = ["-h", "-V", "-y"];
+const SCRIPT_OPTIONS: [&str; 4] = ["-c", "-f", "--command", "--file"];
 
 /// The words after the name of the console or of `key_mgmt_util` that choose what the program does.
 const SUBCOMMANDS: [&str; 8] =
@@ -52,7 +46,7 @@ impl<'a> Invocation<'a> {
 
     /// Returns whether the line only starts its tool. This project's `key_mgmt_util`, unlike AWS's, may be given a
     /// configuration file as the console is, so its arguments are read by the console's rules.
-    pub(super) fn is_start(&self) -> bool {
+    fn is_start(&self) -> bool {
         if self.tool != Tool::Kmu {
             return self.start_options().is_some();
         }
@@ -63,28 +57,6 @@ impl<'a> Invocation<'a> {
         !has_command
             && !self.leading_arguments().iter().any(is_command)
             && as_console.start_options().is_some()
-    }
-
-    /// Returns the words by which a line that starts a tool chooses its cluster, or `None` if there are none. The usual
-    /// file names are removed, so `own`, `own/cloudhsm_mgmt_util.cfg` and `--config own/cloudhsm-cli.cfg` all give `own`.
-    pub(super) fn configuration(&self) -> Option<String> {
-        let bare_directories = self.bare_directories();
-        let mut named = Vec::new();
-        let mut previous = "";
-        for word in self.assignments.iter().chain(&words(self.arguments)).flat_map(|word| word.split('=')) {
-            // The console and `key_mgmt_util` take the file without an option. A number such as `0.5` is no file.
-            if ["--config", "--cluster-id", CONFIG_VARIABLE].contains(&previous)
-                || bare_directories.contains(&word)
-                || (may_be_path(word) && word.parse::<f64>().is_err() && self.tool != Tool::Cli)
-            {
-                let path = word.trim_matches(['"', '\'']).trim_start_matches("./");
-                let path =
-                    path.trim_end_matches("cloudhsm_mgmt_util.cfg").trim_end_matches("cloudhsm-cli.cfg");
-                named.push(path.trim_end_matches('/'));
-            }
-            previous = word;
-        }
-        (!named.is_empty()).then(|| named.join(" ").replace(['{', '}', '"', '\''], ""))
     }
 
     /// Returns the options of a line that only starts its tool, without the console's configuration file. Returns
@@ -107,44 +79,22 @@ impl<'a> Invocation<'a> {
         (options.first().is_none_or(|first| first.starts_with('-')) && !runs_commands).then_some(options)
     }
 
-    /// Returns whether a line that has the form of a start may still give its tool a command. Accepts
-    /// `cloudhsm_mgmt_util a.cfg -yf script`, `key_mgmt_util exsymkey -k 6` and `cloudhsm_mgmt_util syncKy 6 1`.
-    pub(super) fn may_have_command(&self) -> bool {
-        let is_short_option = |word: &&str| word.starts_with('-') && !word.starts_with("--");
-        let mut short_options = words(self.arguments).into_iter().filter(is_short_option);
-        short_options.any(|option| !HARMLESS_SHORT_OPTIONS.contains(&option))
-            || (self.has_bare_word() && self.leading_arguments().len() > 1)
-    }
-
     /// Returns whether a line that seems to name a cluster's directory may just as well be prose or output. Accepts
     /// `cloudhsm_mgmt_util exited` and `./cloudhsm_mgmt_util is here`; rejects `sudo cloudhsm_mgmt_util prod` and
     /// `cloudhsm_mgmt_util prod --yes`.
-    pub(super) fn may_be_prose(&self) -> bool {
+    fn may_be_prose(&self) -> bool {
         let is_name_and_word = self.begins_with_name && words(self.arguments).len() == 1;
         self.has_bare_word() && (is_name_and_word || self.leading_arguments().len() > 1)
     }
 
     /// Returns whether an argument before the first option is a word such as `prod`, and not a path.
-    pub(super) fn has_bare_word(&self) -> bool {
+    fn has_bare_word(&self) -> bool {
         self.tool != Tool::Cli && self.leading_arguments().into_iter().any(may_be_bare_directory)
     }
 
     /// Returns the arguments before the first option.
     fn leading_arguments(&self) -> Vec<&'a str> {
         words(self.arguments).into_iter().take_while(|word| !word.starts_with('-')).collect()
-    }
-
-    /// Returns the arguments that may be the bare names of clusters' directories, such as `prod` in `--yes prod`.
-    fn bare_directories(&self) -> Vec<&'a str> {
-        let mut directories = Vec::new();
-        let mut previous = "";
-        for word in words(self.arguments) {
-            if self.tool != Tool::Cli && may_be_bare_directory(word) && !takes_value(previous) {
-                directories.push(word);
-            }
-            previous = word;
-        }
-        directories
     }
 }
 
@@ -196,15 +146,6 @@ pub(super) fn without_sudo(line: &str) -> &str {
         }
     }
     rest
-}
-
-/// Returns whether a line has one of these commands, and after it a variable whose name contains `name`. For the
-/// command `export` and the name `CLOUDHSM_`, it accepts `export CLOUDHSM_PIN=x`; it rejects
-/// `export PIN=$CLOUDHSM_PIN`.
-pub(super) fn sets_variable(line: &str, commands: &[&str], name: &str) -> bool {
-    let words = words(line).into_iter().flat_map(|word| word.split([' ', ';', '&', '(', '"', '\'']));
-    let mut arguments = words.skip_while(|word| !commands.contains(word));
-    arguments.any(|word| word.split('=').next().is_some_and(|it| it.contains(name) && !it.contains('$')))
 }
 
 /// Returns whether a word names a command of `cloudhsm-cli`. Callers search a line for that word, because options may
@@ -261,14 +202,6 @@ pub(super) fn before_operator(line: &str) -> &str {
     before.trim_suffix(" 2")
 }
 
-/// Returns whether a tool reads from a pipe. Accepts `cat script | key_mgmt_util | tee log`; rejects
-/// `ps ax | grep -E 'hsmd|key_mgmt_util'`.
-pub(super) fn pipes_into_tool(line: &str) -> bool {
-    pipeline_parts(line).iter().skip(1).any(|part| {
-        Invocation::parse(before_operator(part.trim_start_matches(['&', '(', '{', ' ']))).is_some()
-    })
-}
-
 /// Returns whether the last command of a pipeline is a plain `grep`, `egrep` or `pgrep`. A `|` in its quoted pattern is
 /// no pipe, as in `grep -E 'hsmd|key_mgmt_util'`.
 pub(super) fn ends_with_grep(line: &str) -> bool {
@@ -288,19 +221,6 @@ fn pipeline_parts(line: &str) -> Vec<String> {
         start = end + 1;
     }
     parts
-}
-
-/// Returns whether a line is one assignment, and nothing else. Accepts `PW=$(cat pw.txt)`; rejects `PW=x ./export.sh`.
-pub(super) fn is_one_assignment(line: &str) -> bool {
-    let mut parser = tree_sitter::Parser::new();
-    // If this fails, `parse` returns `None`.
-    let _ = parser.set_language(&tree_sitter_bash::LANGUAGE.into());
-    let Some(tree) = parser.parse(with_sample_values(line), None) else { return false };
-    let root = tree.root_node();
-    let mut cursor = root.walk();
-    let statements =
-        root.named_children(&mut cursor).map(|node| node.kind()).filter(|kind| *kind != "comment");
-    !root.has_error() && statements.eq(["variable_assignment"])
 }
 
 /// Returns the characters that are not quoted, escaped or in a placeholder, with their offsets.

@@ -28,7 +28,6 @@ impl Reader {
         }
         self.pending = None;
         self.leave_out_skipped(element.start());
-        self.page.skipped_lines.extend(element.code_lines());
         if has_command_to_skip(element) {
             self.last_skipped = Some(element.start());
         }

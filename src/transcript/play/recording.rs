@@ -15,7 +15,7 @@ use crate::transcript::compare::whole::Change;
 use crate::transcript::finding::Finding;
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal};
-use crate::transcript::line::{AS_SCRIPT, directive, redacted};
+use crate::transcript::line::{AS_SCRIPT, directive};
 use crate::transcript::parsed::ParsedLine;
 use crate::transcript::password::pin_use;
 use crate::transcript::read::turns::{Section, sections};
@@ -45,9 +45,6 @@ pub(crate) fn record_sessions(script: &str, runner: &Rc<Runner>) -> Result<Playb
     piped
         .run_sessions(&mut console, |console, _, _, _| recording.run_section(console, &recorder))
         .map_err(Finding::unusable)?;
-    for waiting in console.postponed {
-        journal.log().not_played(waiting.place.line, redacted(&waiting.text));
-    }
     Evaluation::new(&[], Form::AllPrompts, Strictness::Exact).check_directives(&journal)?;
     let has_skipped_prompts = recorder.into_inner().finish();
 

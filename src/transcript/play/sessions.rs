@@ -69,25 +69,23 @@ fn run_turns<S: Stage>(
     journal.join(runner);
     for (index, turn) in turns.iter().enumerate() {
         player.borrow_mut().play_until(turn.end);
-        if player.borrow_mut().has_diverged() {
-            player.borrow_mut().abandon_turn();
-            continue;
+        if player.borrow().is_paused {
+            break;
         }
         player.borrow_mut().read_comments();
         player.borrow_mut().evaluation.check_directives(&journal)?;
         let has_lines = !player.borrow().rest().is_empty();
-        let has_stopped = journal.log().has_stopped || player.borrow().evaluation.stopped_at.is_some();
-        if has_lines && !has_stopped {
+        if has_lines && !journal.log().has_stopped {
             session(turn, turns.get(index + 1))?;
         }
-        player.borrow_mut().finish_turn();
+        if runner.guard.has_ended_run() {
+            player.borrow_mut().finish_turn_after_failed_login();
+        } else {
+            player.borrow_mut().finish_turn();
+        }
         player.borrow_mut().evaluation.check_directives(&journal)?;
     }
-    let mut player = player.borrow_mut();
-    // This call records whether the stop rule applies to the last command. Nothing is left to stop in this file, but
-    // `check` must then not run the next files.
-    player.has_diverged();
-    Ok(Playback::of_run(&journal, &mut player.evaluation, runner))
+    Ok(Playback::of_run(&journal, &mut player.borrow_mut().evaluation, runner))
 }
 
 impl<'s, S: Stage> Sessions<'s, S> {
@@ -117,14 +115,14 @@ impl<'s, S: Stage> Sessions<'s, S> {
         if let Some(mut session) = session {
             self.runner.resume_session(tool);
             self.journal.run_commands(session.shell(), self.runner);
-            if let Some(pause) = self.pause.filter(|_| self.player.borrow().is_paused()) {
+            if let Some(pause) = self.pause.filter(|_| self.player.borrow().is_paused) {
                 (pause.take_over)(session, turn.target);
             } else if self.player.borrow().is_waiting() && !is_single_command {
                 self.open.push((tool, session));
             } else {
                 let goodbye_start = self.journal.mark();
                 session.shell().say_goodbye();
-                if self.player.borrow().omits_goodbye() {
+                if self.player.borrow().omits_goodbye() || self.runner.guard.has_ended_run() {
                     self.journal.discard_since(goodbye_start);
                 }
             }
@@ -139,11 +137,10 @@ impl<'s, S: Stage> Sessions<'s, S> {
     /// prompts.
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
-        let is_test = self.runner.clusters.kind.accepts_directives;
-        // A test cluster has nothing to lose, so a page that omits a confirmation runs there as if with `--yes`.
-        let caution = if is_test && player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
+        // A change runs only where nothing can be lost, so a page that omits a confirmation runs as if with `--yes`.
+        let caution = if player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
         let options = self.runner.options(SessionOptions { caution, ..SessionOptions::default() });
-        player.evaluation.is_on_test_cluster = is_test;
+        player.evaluation.is_on_test_cluster = self.runner.clusters.kind.accepts_directives;
         player.take_over_answering(options)
     }
 

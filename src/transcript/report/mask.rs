@@ -280,11 +280,7 @@ fn mask_directive(directive_text: &str) -> String {
         Some(PageDirective::Variable(Some((name, _)))) => format!("#! var {name}={STARS}"),
         Some(PageDirective::Variable(None)) => "#! var …".to_owned(),
         Some(
-            PageDirective::Skip
-            | PageDirective::RunBlock
-            | PageDirective::Output
-            | PageDirective::Real
-            | PageDirective::Shell(_),
+            PageDirective::Skip | PageDirective::RunBlock | PageDirective::Output | PageDirective::Shell(_),
         ) => directive_text.to_owned(),
     }
 }

@@ -11,11 +11,11 @@ use super::unmatched::UnmatchedOutput;
 use crate::hsms::Unused;
 use crate::runner::Runner;
 use crate::tools::outcome::{CommandResult, Unstable};
-use crate::transcript::compare::doubt::is_promptless;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::words;
 use crate::transcript::compare::pattern::{ANY, Bindings};
 use crate::transcript::compare::reason::activation_explanation;
+use crate::transcript::compare::stale_lines::is_promptless;
 use crate::transcript::compare::tolerance::addresses::first_foreign_address;
 use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines};
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
@@ -24,7 +24,6 @@ use crate::transcript::form::Form;
 use crate::transcript::journal::{Entry, Journal, Log, Output};
 use crate::transcript::line::{LineKind, is_ellipsis};
 use crate::transcript::missing_answer::InventedAnswer;
-use crate::transcript::named_handles::NamedHandles;
 use crate::transcript::parsed::Source;
 use crate::transcript::play::player::PlayedAs;
 
@@ -206,7 +205,6 @@ impl Playback {
 fn take_findings(log: &mut Log, evaluation: &mut Evaluation, compared: &[Vec<Change>]) -> Vec<Finding> {
     let mut findings = mem::take(&mut log.findings);
     findings.append(&mut evaluation.findings);
-    findings.extend(evaluation.stopped_at.map(|line| FindingKind::Stopped.at(line)));
     findings.extend(activation_explanation(log, evaluation.form));
     if !evaluation.form.shows_excerpts() {
         findings.extend(address_explanation(log, compared, &evaluation.hsms));
@@ -237,23 +235,13 @@ fn changes_with_wildcards(
     wildcards: &mut Wildcards,
     runner: &Runner,
 ) -> Vec<Change> {
-    let kept_lines = log.entries.iter().enumerate().filter_map(|(index, entry)| match entry {
-        Entry::Kept(line) => Some((index, line.as_str())),
-        Entry::Output(_) => None,
-    });
-    let named = runner.clusters.dev.is_none().then(|| NamedHandles::of(kept_lines));
+    // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles.
+    let hides_handles = runner.clusters.dev.is_none();
     let mut all_changes = Vec::new();
-    for (index, (entry, changes)) in log.entries.iter().zip(compared).enumerate() {
+    for (entry, changes) in log.entries.iter().zip(compared) {
         if let Entry::Output(output) = entry
             && let Some(command) = output.command.and_then(|index| log.commands.get(index))
         {
-            // A configured cluster keeps its keys from run to run, so the next run's new keys get different handles. But
-            // if a later line names such a handle, the replay must notice the difference before that line runs.
-            let hides_handles = named.as_ref().is_some_and(|named| {
-                let is_named =
-                    |handle| named.is_below(index, handle) || log.guard.is_named_by_later_file(handle);
-                !command.result.new_keys().any(is_named)
-            });
             wildcards.begin(&unstable(&command.result, hides_handles));
         }
         all_changes.extend(stabilized(changes, wildcards));

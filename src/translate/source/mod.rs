@@ -15,12 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use super::variable::MARKS;
-use crate::runner::{Action, Directive};
+use crate::runner::{Action, REHEARSE};
+use crate::tools::advice::misplaced::program_named;
 use crate::tools::cmu::is_answer;
 use crate::tools::grammar::PROMPTED;
 use crate::tools::{Intent, Tool};
 use crate::transcript::line::command;
-use crate::transcript::markdown::{is_rehearsal_in_prose, rehearsal_in_lines};
 use crate::ui::{REHEARSAL, REHEARSAL_END};
 use protocol::key::KeyClass;
 use protocol::user::{UserId, UserType};
@@ -252,17 +252,24 @@ impl Source {
         true
     }
 
-    /// Flags the command that starts a rehearsal. If there is none, flags the first other sign of a rehearsal, such as
-    /// its notice or its report. The translation would do for real what the old tool did to a copy.
+    /// Flags the first line that names `--rehearse`, or has a rehearsal's notice or report. The translation would do for
+    /// real what the old tool did to a copy.
     fn flag_rehearsal(&mut self, text: &str) {
-        let is_sign = |line: &str| {
+        let [option, alias] = REHEARSE;
+        let mut names_program = false;
+        let mut is_sign = |line: &str| {
+            // Many other programs have the alias, so it counts only in a command that names one of ours.
+            let is_ours = names_program
+                || line.split([' ', '\t', '`', '"', '\'']).any(|word| program_named(word).is_some());
+            names_program = is_ours && line.ends_with('\\');
+            // `#! options --rehearse` is translated. Inside a page's comment, it would be lost.
+            let is_translated = line.contains("#! options") && !line.starts_with("<!--");
+            let has_option =
+                line.contains(option) || (line.contains(alias) && (is_ours || line.contains("#!")));
             let is_notice = line.trim_prefix('[').starts_with(REHEARSAL) || line.starts_with(REHEARSAL_END);
-            // `#! options --rehearse` on a line of its own is translated. Inside a page's comment, it would be lost.
-            let comment = line.strip_prefix("<!--").map(|it| it.trim_suffix("-->").trim());
-            is_notice || comment.is_some_and(Directive::is_demand) || is_rehearsal_in_prose(line)
+            is_notice || (has_option && !is_translated)
         };
-        let sign = || numbered(text).find(|(_, line)| is_sign(line.trim()));
-        if let Some(number) = rehearsal_in_lines(text.lines()).or_else(|| Some(sign()?.0)) {
+        if let Some((number, _)) = numbered(text).find(|(_, line)| is_sign(line.trim())) {
             self.flag(number, "this was a rehearsal, but the translation would act for real");
         }
     }

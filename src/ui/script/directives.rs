@@ -34,23 +34,9 @@ impl<R: Read, W: Write> Script<R, W> {
     /// Returns what has been read, unless a directive above it is due. The line is then put back.
     pub(super) fn after_directives(&mut self, read: RawLine) -> UnlessDirective<RawLine> {
         let Some((number, text)) = self.directives.queued.pop_front() else { return Ok(read) };
-        let Directives { support, queued, .. } = &self.directives;
-        let is_for_next_session =
-            support.as_ref().is_some_and(|it| queued.iter().any(|(_, line)| (it.is_session_start)(line)));
-        let below = match &read {
-            RawLine::Line(line) if self.looks_like_answer(line) && !is_for_next_session => Below::Answer,
-            RawLine::Line(_) | RawLine::Rejected(..) => Below::Other,
-            RawLine::End => Below::End,
-        };
+        let below = if matches!(read, RawLine::End) { Below::End } else { Below::Line };
         self.pushed_back = Some(read);
         Err(DirectiveLine { text, place: self.place_of(number), below })
-    }
-
-    /// Returns whether a line that a prompt has taken was written for that prompt. Some prompts also take a command, or
-    /// a blank line, which may be there only to separate two steps.
-    fn looks_like_answer(&self, line: &str) -> bool {
-        let is_command = self.passwords.rules.as_ref().is_some_and(|rules| rules.is_whole_command(line));
-        !line.trim().is_empty() && !is_command
     }
 
     /// Returns whether leaving out a line below `quit` may lose something. That is not so for a comment or a directive,
@@ -66,7 +52,7 @@ impl<R: Read, W: Write> Script<R, W> {
             self.find_next_session();
         }
         let (number, text) = self.directives.found.pop_front()?;
-        Some(DirectiveLine { text, place: self.place_of(number), below: Below::Other })
+        Some(DirectiveLine { text, place: self.place_of(number), below: Below::Line })
     }
 
     /// Skips the lines below `quit`, up to a directive that begins another session. Returns whether that session is to

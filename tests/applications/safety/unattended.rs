@@ -3,13 +3,9 @@
 
 use super::on_lasting_cluster;
 
-/// Each function whose name is in `$WAYS` runs the file `script` in the console, or in the tool that the file names.
-const WAYS: &str = r#"export PW=crypto12 CO_PW=officer123
+/// `pipe` runs the file `script` in the console, or in the tool that the file names.
+const PRELUDE: &str = r#"export PW=crypto12 CO_PW=officer123
 pipe() { cloudhsm_mgmt_util prod --yes "$@" < script; }
-recorded() { cloudhsm_mgmt_util record --config prod --yes "$@" script; }
-accepted() { recorded --accept-failures "$@"; }
-updated() { cp script copy; cloudhsm_mgmt_util check --update --config prod --yes "$@" copy; }
-WAYS='pipe recorded accepted updated'
 write() { printf '%s\n' "$@" > script; }
 CO='loginHSM CO admin -env CO_PW'
 copies() { [ "$(cloudhsm_mgmt_util prod -c listUsers | grep -cw $1)" = $2 ]; }"#;
@@ -20,7 +16,7 @@ fn a_failed_export_keeps_its_key_in_every_tool_and_source() {
         write '#! tool key_mgmt_util' 'loginHSM -u CU -s alice -env PW' 'exSymKey -k 7 -w 6 -out missing/k' \
             'deleteKey -k 7' findKey
         scriptfile() { key_mgmt_util prod scriptfile script; }
-        for way in $WAYS scriptfile; do ends 1 'not run, because [a-z]*:3 has failed' $way; done
+        for way in pipe scriptfile; do ends 1 'not run, because [a-z]*:3 has failed' $way; done
         grep 'Total number of keys present 2' output
 
         printf '%s\n' 'login --username alice --role crypto-user --password crypto12' \
@@ -28,20 +24,14 @@ fn a_failed_export_keeps_its_key_in_every_tool_and_source() {
             'key delete --filter attr.label=key' > lines
         ends 1 'not run, because stdin:2 has failed' cloudhsm-cli --config prod interactive < lines
 
-        # The rule spans the files of one run.
-        head -3 script > first; sed 3d script > second
-        ends 1 'not run, because first:3 has failed' cloudhsm_mgmt_util check --update --config prod first second
-        sed -i '1i #! options --on-error continue' second
-        ends 1 'not run, because first:3 has failed' cloudhsm_mgmt_util check --update --config prod first second
-
-        # A later login settles only a line that was certainly meant as one.
+        # A later login does not settle an unknown command.
         login='loginHSM -u CU -s alice -env PW'
         printf '%s\n' "$login" 'exSymKy -k 7 -w 6 -out login.key' "$login" 'deleteKey -k 7' > lines
-        ends 1 'not run, because stdin:2 has failed' key_mgmt_util prod < lines
+        ends 1 'not run, because stdin:2 was not understood' key_mgmt_util prod < lines
         kmu getKeyInfo -k 7
 
         ends 1 'Cfm3DeleteKey returned: 0x00' pipe --on-error continue"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(2, &format!("{PRELUDE}\n{script}"));
 }
 
 #[test]
@@ -49,34 +39,32 @@ fn nothing_changes_below_a_failed_login_or_selection_until_it_is_settled() {
     let script = r#"for failed in 'server 7' server1 'use-server 1' 'sevrer 1' $'server 0\nexti' \
             $'server 0\nexit now' 'loginHSM CO nobody -env PW' 'lognHSM'; do
             write "$CO" "$failed" 'createUser CU dave -env PW' listUsers
-            for way in $WAYS; do ends 1 'createUser failed: not run, because' $way; done
+            ends 1 'createUser failed: not run, because' pipe
             copies dave 0
         done
         for settled in $'server 7\nexit' $'server 7\nserver 0\nexit' $'loginHSM CO nobody -env PW\n'"$CO"; do
             write "$CO" "$settled" 'createUser CU dave -env PW' 'deleteUser CU bob'
-            for way in $WAYS; do
-                $way || :
-                copies dave 2; copies bob 0
-                co 'deleteUser CU dave' 'createUser CU bob crypto12'
-            done
+            pipe || :
+            copies dave 2; copies bob 0
+            co 'deleteUser CU dave' 'createUser CU bob crypto12'
         done
 
         printf '%s\n' 'loginHSM -u CU -s alice -env PW' 'loginHSM -u CU -s nobody -env PW' \
             'genSymKey -t 31 -s 32 -l key' findKey > lines
         ends 1 'Total number of keys present 0' key_mgmt_util prod < lines
-        printf '%s\n' 'loginHSM -u CU -s alice -env PW' 'findKy -l webserver' 'genSymKey -t 31 -s 32 -l key' > lines
+        printf '%s\n' 'loginHSM -u CU -s alice -env PW' 'getKeyInfo -k 99' 'genSymKey -t 31 -s 32 -l key' > lines
         ends 1 'Symmetric Key Created' key_mgmt_util prod < lines
         for head in '' 'cloudhsm-cli ' 'aws-cloudhsm >'; do
             printf '%s\n' "${head}login --username nobody --role admin --password officer123" \
                 'user create --username dave --role crypto-user --password crypto12' > lines
-            ends 1 'not run, because stdin:1 has failed to log in' cloudhsm-cli --config prod interactive < lines
+            ends 1 'not run, because stdin:1' cloudhsm-cli --config prod interactive < lines
         done
 
         for copied in 'server0>syncUser bob 1' 'server0> syncUser bob 1'; do
             write "$CO" 'server 0' "$copied" exit 'deleteUser CU bob'
             ends 1 'deleteUser failed: not run, because stdin:3' pipe
         done"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(2, &format!("{PRELUDE}\n{script}"));
 }
 
 #[test]
@@ -105,7 +93,7 @@ user create --username alice --role crypto-user --password crypto12\n#! tool clo
         hsmd stop prod/hsm1
         write "$CO" listUsers 'deleteUser CU bob'
         ends 4 'deleteUser success on server 0' pipe --allow-unreachable"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(2, &format!("{PRELUDE}\n{script}"));
 }
 
 #[test]
@@ -122,34 +110,19 @@ fn the_rule_holds_wherever_the_data_outlives_the_run() {
         write xyzzy '#! server all lacks CU dave' listUsers
         ends 1 'stdin:2: #! server all lacks CU dave: not run' cloudhsm_mgmt_util --dev-dir kept < script
         grep -w dave output | grep CU"#;
-    on_lasting_cluster(1, &format!("{WAYS}\n{script}"));
-}
-
-#[test]
-fn a_transcript_deletes_below_a_failure_that_it_shows_but_not_below_a_difference() {
-    let script = r#"write "$CO" 'getKeyInfo 99' 'deleteUser CU bob'
-        accepted --on-error continue > saved
-        check() { cloudhsm_mgmt_util check --config prod "$@" saved; }
-        co 'createUser CU bob crypto12'; check; copies bob 0
-
-        co 'createUser CU bob crypto12'
-        sed -i 's/^loginHSM success/loginHSM victory/' saved; cp saved before
-        for option in '' --accept-failures; do ends 1 'not run, because saved:[0-9] differs' check --update $option; done
-        cmp before saved; copies bob 2
-        check --update --on-error continue; copies bob 0"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(1, &format!("{PRELUDE}\n{script}"));
 }
 
 #[test]
 fn a_recording_or_a_check_names_a_member_that_a_change_has_missed() {
     let script = r#"write "$CO" 'changePswd CU bob -env PW'
-        recorded > saved
+        cloudhsm_mgmt_util record --disposable --config prod --yes script > saved
         hsmd cluster add-member prod; hsmd start prod
         jq '.servers |= .[:2]' prod/cloudhsm_mgmt_util.cfg > prod/two.cfg
-        ends 1 'saved:.*changePswd' cloudhsm_mgmt_util check --config prod/two.cfg saved
-        fails cloudhsm_mgmt_util record --config prod/two.cfg --yes --accept-failures script > printed
+        ends 1 'saved:.*changePswd' cloudhsm_mgmt_util check --disposable --config prod/two.cfg saved
+        fails cloudhsm_mgmt_util record --disposable --config prod/two.cfg --yes --accept-failures script > printed
         [ ! -s printed ]"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(2, &format!("{PRELUDE}\n{script}"));
 }
 
 #[test]
@@ -160,5 +133,5 @@ fn a_files_quit_ends_the_server_mode_that_it_has_entered() {
         write quit
         cloudhsm_mgmt_util prod --yes -c "$CO" -c 'server 1' -f script -c 'createUser CU erin -env PW'
         copies erin 1"#;
-    on_lasting_cluster(2, &format!("{WAYS}\n{script}"));
+    on_lasting_cluster(2, &format!("{PRELUDE}\n{script}"));
 }

@@ -170,10 +170,12 @@ fn every_tool_logs_in_to_a_configured_cluster_without_a_password_in_the_file() {
         "key generate-symmetric aes --label k --key-length-bytes 32\nkey delete --filter attr.label=k\n",
     ] {
         let recorded =
-            run(console(&["record", "--config", utf8(&config), "-"]).envs(variables), script).with_code(0);
+            run(console(&["record", "--disposable", "--config", utf8(&config), "-"]).envs(variables), script)
+                .with_code(0);
         assert!(recorded.stderr.is_empty() && !recorded.stdout.contains("crypto123"), "{}", recorded.stderr);
         let file = Kept::new(&recorded.stdout);
-        run(console(&["check", "--config", utf8(&config), file.path()]).envs(variables), "").with_code(0);
+        run(console(&["check", "--disposable", "--config", utf8(&config), file.path()]).envs(variables), "")
+            .with_code(0);
     }
 }
 

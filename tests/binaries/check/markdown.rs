@@ -194,7 +194,7 @@ fn blocks_that_do_not_run_are_named_and_a_readme_is_no_test() {
 }
 
 #[test]
-fn another_cluster_is_changed_only_with_yes() {
+fn another_cluster_is_changed_only_if_it_is_disposable() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let block =
@@ -203,9 +203,9 @@ fn another_cluster_is_changed_only_with_yes() {
     let page = Page::new(format!("```\n{block}\n{declined}\n```\n"));
     let config = cluster.config();
     let has = |name| cluster.play("listUsers\n").stdout.contains(name);
-    page.check(&["--config", utf8(&config)]).with_code(1);
+    page.check(&["--config", utf8(&config), "--yes"]).with_code(2);
     assert!(!has("bob"));
-    page.check(&["--config", utf8(&config), "--yes"]).with_code(0);
+    page.check(&["--config", utf8(&config), "--disposable"]).with_code(0);
     assert!(has("bob") && !has("carol"));
 }
 

@@ -120,3 +120,26 @@ fn a_first_line_that_is_no_command_is_named_without_its_words() {
         }
     }
 }
+
+#[test]
+fn a_line_that_is_too_long_is_reported_and_not_lost() {
+    let script = format!("listUsers\nfindAllKeys 0 0 {}\n", "x".repeat(65_536));
+    let file = Kept::new(&script);
+
+    for command in [&["record"][..], &["check", "--update"]] {
+        let log = run(console(command).args(["--dev", "1", file.path()]), "").with_code(1).stderr;
+        assert!(log.contains(":2: not played: a line that is too long"), "{log}");
+    }
+    assert_eq!(file.read(), script);
+}
+
+#[test]
+fn a_recording_that_has_stopped_still_shows_a_file() {
+    let notes = Kept::new("the content\n");
+    let shown = format!("#! file {}\n", notes.path());
+    let mut record = console(&["record", "--accept-failures", "--dev", "1", "--on-error", "stop", "-"]);
+
+    let recorded = run(&mut record, &format!("getKeyInfo 99\n{shown}")).stdout;
+
+    assert!(recorded.contains(&format!("{shown}the content\n")), "{recorded}");
+}

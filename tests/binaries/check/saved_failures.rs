@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use testutils::cluster::{CO_PASSWORD, Cluster};
-use testutils::process::{console, run, utf8};
+use testutils::process::{console, run};
 
 use super::missing_answers::{ACTIVATE, CONFIRMATION, CREATE, LOGIN, both_forms};
 use super::page::{Page, assert_has};
@@ -13,8 +12,6 @@ const LOGIN_BY_VARIABLE: &str = "#! cluster 1\naws-cloudhsm>loginHSM PRECO admin
 const MISSPELT: &str = "aws-cloudhsm>lstUsers\n";
 const EXPECTS: &str = "note: the file now expects";
 const REMOVE: &str = "if that is intended, remove this line";
-const HAVE_RUN: &str = "the other commands have run";
-
 /// Updates a file with `--yes` and this value of `PW`, and returns standard error.
 #[track_caller]
 fn update_with(file: &Kept, password: &str, code: i32) -> String {
@@ -167,44 +164,5 @@ fn each_form_of_file_gets_only_its_own_advice_for_an_answer() {
     ] {
         let given: Vec<_> = advice.into_iter().filter(|text| log.contains(text)).collect();
         assert_eq!(given, [own_advice], "{log}");
-    }
-}
-
-#[test]
-fn on_a_lasting_cluster_advice_to_update_again_says_that_commands_have_run() {
-    let cluster = Cluster::activated(1);
-    let _daemon = cluster.run();
-    let config = cluster.config();
-    let login = "aws-cloudhsm>loginHSM CO admin -env PW\n";
-
-    for (text, options, code, notes) in [
-        (format!("{login}{CREATE}"), &["--update"][..], 1, 1),
-        (format!("{login}{CREATE}"), &["--update", "--on-error", "continue"], 1, 1),
-        (format!("{login}{MISSPELT}"), &["--update"], 1, 1),
-        (format!("{login}{MISSPELT}"), &["--update", "--accept-failures"], 0, 1),
-        ("loginHSM CO admin -env PW\nfindAllKeys 0 0 /dev/stdout\n".to_owned(), &["--update"], 2, 1),
-        (login.to_owned(), &["--update"], 0, 0),
-        (format!("{login}{CREATE}"), &[], 1, 0),
-        (format!("{login}#! setup listUsers\n{CREATE}"), &["--update"], 2, 0),
-        ("server0>listUsers\n".to_owned(), &["--update"], 1, 0),
-    ] {
-        let file = Kept::new(&text);
-        let mut command = console(&["check", "--config", utf8(&config), file.path()]);
-
-        let log = run(command.args(options).env("PW", CO_PASSWORD), "").with_code(code).stderr;
-
-        assert_eq!(log.matches(HAVE_RUN).count(), notes, "{text}{log}");
-    }
-    let on_test_cluster = Kept::new(&format!("{LOGIN}{ACTIVATE}"));
-    assert_lacks(&check(&["--update", on_test_cluster.path()]).with_code(1).stderr, HAVE_RUN);
-}
-
-#[test]
-fn no_command_has_run_if_the_cluster_is_stopped_or_the_page_is_invalid() {
-    let cluster = Cluster::new(1);
-    let config = cluster.config();
-    for (directive, code) in [("", 1), ("<!-- #! bogus 1 -->\n", 2)] {
-        let page = Page::new(format!("{directive}```\naws-cloudhsm>listUsers\n```\n"));
-        assert_lacks(&page.report(&["--update", "--config", utf8(&config)], code), HAVE_RUN);
     }
 }

@@ -171,3 +171,17 @@ fn a_command_behind_the_consoles_configuration_is_not_taken_for_a_directory() {
         assert_has(&page(arguments).report(&[], 0), "ran 2 commands");
     }
 }
+
+#[test]
+fn a_mark_leaves_out_any_line_but_a_step() {
+    let marks = "<!-- #! shell sudo ssh export PW= -->\n";
+    let shell = "ssh host key_mgmt_util < commands\nPW=x ./export.sh\nexport CLOUDHSM_CONFIG_FILENAME=other.cfg\n\
+        sudo cloudhsm-cli --version";
+    let steps = "export CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1\n\
+        sudo cloudhsm-cli user delete --username alice --role crypto-user";
+
+    let page = Page::with(&format!("{marks}{}", script(&format!("{shell}\n{steps}"))));
+    assert_has(&page.report(&[], 0), "ran 1 command; left out 4 shell commands");
+
+    Page::with(&format!("{marks}{}", script("listUsers\nsudo cloudhsm-cli user lst"))).report(&[], 1);
+}

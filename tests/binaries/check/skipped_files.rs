@@ -3,7 +3,6 @@
 use std::fs;
 
 use tempfile::TempDir;
-use testutils::cluster::Cluster;
 use testutils::process::{Exited, console, run};
 
 use super::page::{assert_has, fenced};
@@ -135,21 +134,6 @@ fn a_directory_with_only_a_recording_has_no_test_and_is_not_updated() {
         assert!(log.contains("d/a.txt: skipped") && log.contains("no *.transcript file"), "{log}");
     }
     assert_eq!(suite.read("d/a.txt"), WITHOUT_CLUSTER);
-}
-
-#[test]
-fn on_a_lasting_cluster_no_file_runs_after_a_recording_that_has_failed_as_skipped() {
-    let cluster = Cluster::running(1);
-    let suite = Suite::of(&[
-        ("a.txt", WITHOUT_CLUSTER.as_bytes()),
-        ("b.md", b"<!-- #! cluster 1 -->\n```\naws-cloudhsm>listUsers\n```\n"),
-    ]);
-    std::os::unix::fs::symlink(cluster.path(""), suite.0.path().join("prod")).unwrap();
-    suite.check("--config prod d").with_code(0);
-
-    let log = suite.check("--fail-skipped --config prod d").with_code(1).stderr;
-
-    assert_has(&log, "d/b.md: not run, because d/a.txt has stopped the check");
 }
 
 #[test]

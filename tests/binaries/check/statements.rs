@@ -2,7 +2,6 @@
 
 use testutils::process::run;
 
-use super::deletions::Lasting;
 use super::page::{Page, assert_has, fenced};
 
 const LOGIN: &str = "aws-cloudhsm>loginHSM CO admin password1\nloginHSM success on server 0(10.0.0.1)\n\
@@ -106,16 +105,6 @@ fn an_update_escapes_output_that_looks_like_a_spelling() {
     assert_has(&page.report(&[], 2), "<user> has no value");
     page.report(&["--update", "--var", "user=alice"], 0);
     page.report(&["--var", "user=alice"], 0);
-}
-
-#[test]
-fn a_lasting_cluster_takes_the_spelling_but_not_the_value() {
-    let cluster = Lasting::new();
-    let deletion = super::deletions::deletion().replace("bob", "${WHO}");
-    let page = ["<!-- #! var $WHO=bob -->\n"];
-    let (has_run, report) = cluster.deletes(&page, &deletion, &[]);
-    assert!(!has_run && report.contains("<WHO> has no value"), "{report}");
-    assert!(cluster.deletes(&page, &deletion, &["--strict", "--var", "WHO=bob"]).0);
 }
 
 #[test]

@@ -280,10 +280,11 @@ fn a_configured_cluster_must_have_the_same_keys() {
     let [original, restored] = clusters.each_ref().map(|cluster| utf8(&cluster.config()).to_owned());
     let record = |script: &str| {
         let script = script.replace("-p crypto123", "-env SECRET").replace(" --password crypto123", "");
-        let recorded = world.run(console(&["record", "--config", &original, "-"]), &script).with_code(0);
+        let recorded =
+            world.run(console(&["record", "--disposable", "--config", &original, "-"]), &script).with_code(0);
         assert_eq!(recorded.stderr, "");
         assert_no_secret(&recorded.stdout);
-        world.check(&["--config", &original], &recorded.stdout).with_code(0);
+        world.check(&["--disposable", "--config", &original], &recorded.stdout).with_code(0);
         recorded.stdout
     };
     for drill in [

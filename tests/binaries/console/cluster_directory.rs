@@ -100,10 +100,6 @@ fn the_guards_know_the_file_of_a_directory() {
     let line = "cloudhsm_mgmt_util check --config cluster --junit cluster/cloudhsm_mgmt_util.cfg page.md";
     let log = beside(&cluster, line).with_code(2).stderr;
     assert!(log.contains("would replace an input of this run"), "{log}");
-
-    let line = "CLOUDHSM_CLUSTER_DIR=cluster cloudhsm_mgmt_util check --config cluster page.md";
-    let log = beside(&cluster, line).with_code(0).stderr;
-    assert!(log.contains("makes this lasting cluster accept"), "{log}");
 }
 
 #[test]

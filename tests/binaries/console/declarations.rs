@@ -10,9 +10,9 @@ use super::lasting::{Lasting, OFFICER, PIPE};
 const CONSOLE_READS: &str = "compareHSM enable_e2e findAllKeys getAttribute getCert getClusterInfo getHSMInfo getKeyInfo \
     getMValue help info listAttributes listKeys listTokens listUsers logoutHSM";
 
-const KEY_TOOL_READS: &str = "aesWrapUnwrap approveToken delToken Error2String exSymKey exportPrivateKey exportPubKey \
+const KEY_TOOL_READS: &str = "aesWrapUnwrap Error2String exSymKey exportPrivateKey exportPubKey \
     extractMaskedObject findKey findSingleKey genPBEKey getAttribute getCaviumPrivKey getCert getHSMInfo getKeyInfo \
-    getLoginFailureCount getPartitionInfo getToken help IsValidKeyHandlefile listAttributes listECCCurveIds listTokens \
+    getLoginFailureCount getPartitionInfo help IsValidKeyHandlefile listAttributes listECCCurveIds listTokens \
     listUsers loginStatus logoutHSM sign verify wrapKey";
 
 /// The commands that would end the failure's effect, or the script.
@@ -35,7 +35,7 @@ fn every_command_but_a_read_is_held_back_below_a_failed_login() {
 #[test]
 fn only_a_deletion_is_held_back_below_any_failure() {
     let lasting = Lasting::new();
-    let failure = format!("{OFFICER}lsitKeys\n");
+    let failure = format!("{OFFICER}getKeyInfo 99\n");
     let mut results = examples(&lasting, &format!("{failure}server 0\n"), cmu::COMMANDS);
     results.extend(examples(&lasting, &format!("{failure}#! tool key_mgmt_util\n"), kmu::COMMANDS));
 

@@ -264,10 +264,6 @@ fn other_clusters_take_no_chosen_number() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let script = "#! next user 9\nloginHSM CO admin officer123\ncreateUser CU ann crypto123\ny\nlistUsers\n";
-    // Faults reach this cluster, but its HSMs are ordinary ones.
-    let mut named = console(&[utf8(&cluster.config())]);
-    let refused = run(named.env("CLOUDHSM_CLUSTER_DIR", cluster.path("")), script).with_code(2);
-    assert!(refused.stderr.contains("only the HSMs of --dev"), "{}", refused.stderr);
     let ignored = cluster.play(script).with_code(0);
     assert!(ignored.stderr.contains("ignored #! next user 9: this directive needs a test cluster"));
     assert_eq!(listed_users(&ignored.stdout)[0][2..], ["3 CU ann"]);

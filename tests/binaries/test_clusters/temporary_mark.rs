@@ -30,16 +30,15 @@ fn is_lasting(directory: &Path) -> bool {
 }
 
 #[test]
-fn check_keeps_the_exports_of_a_cluster_with_the_addresses_of_a_killed_program() {
+fn check_does_not_change_a_cluster_with_the_addresses_of_a_killed_program() {
     let cluster = Cluster::populated(1);
     let home = cluster.path("..");
-    let page = "```\nCommand: loginHSM -u CU -s alice -p password1\nCommand: getAttribute -o 6 -a 3 -out label.txt\n```\n";
-    fs::write(home.join("page.md"), page).unwrap();
+    fs::write(home.join("page.md"), "```\nCommand: deleteKey -k 6\n```\n").unwrap();
     fs::write(cluster.path("dev.json"), r#"["127.0.0.1:0"]"#).unwrap();
 
     let line = "mkdir cloudhsm-dev-env; mv cluster cloudhsm-dev-env/c; export CLOUDHSM_CLUSTER_DIR=cloudhsm-dev-env/c
-        cloudhsm_mgmt_util check --config cloudhsm-dev-env/c/cloudhsm_mgmt_util.cfg page.md && cat label.txt";
-    assert!(run(&mut shell(line, &home), "").with_code(0).stdout.contains("first"));
+        cloudhsm_mgmt_util check --config cloudhsm-dev-env/c/cloudhsm_mgmt_util.cfg page.md";
+    assert!(run(&mut shell(line, &home), "").with_code(2).stderr.contains("only read a lasting cluster"));
 }
 
 #[test]

@@ -136,7 +136,7 @@ fn a_rehearsal_is_not_translated_into_a_real_run() {
     for old in [
         format!("$ cloudhsm_mgmt_util prod --rehearse\n{saved}"),
         format!("$ cloudhsm_mgmt_util --dry-run prod\n{saved}"),
-        format!("$ cloudhsm_mgmt_util prod \\\n> --rehearse\n{saved}"),
+        format!("First try it with `--rehearse`:\n```\n{saved}```\n"),
         format!("# cloudhsm_mgmt_util prod --rehearse\n{saved}"),
         format!("$ hsmd exec --rehearse prod -- bash\n$ cloudhsm_mgmt_util prod\n{saved}"),
         format!("REHEARSAL on throw-away copies of 2 HSMs. The real HSMs do not change.\n{saved}"),
@@ -150,8 +150,9 @@ fn a_rehearsal_is_not_translated_into_a_real_run() {
     let reported = format!("{saved}End of the rehearsal. The real run would make 1 change:\n");
     let new = Case::new(&reported).translate(&[]).with_code(4).stdout;
     assert!(new.contains("# TODO line 3: this was a rehearsal"), "{new}");
-    let mention = "This page runs `cloudhsm_mgmt_util` for real, so do not pass `--rehearse`.";
-    Case::new(&format!("{mention}\n```\n{saved}```\n")).translate(&[]).with_code(0);
+    let new =
+        Case::new(&format!("$ cloudhsm_mgmt_util prod \\\n> --dry-run\n{saved}")).translate(&[]).with_code(4);
+    assert!(new.stdout.contains("# TODO line 2: this was a rehearsal"), "{}", new.stdout);
     Case::new(&format!("$ rsync --dry-run a b\n$ cloudhsm_mgmt_util prod\n{saved}"))
         .translate(&[])
         .with_code(0);

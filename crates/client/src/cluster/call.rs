@@ -21,6 +21,16 @@ use protocol::{Access, Effect, Operation, Refusal};
 use wire::frame::with_terms;
 use wire::link::Link;
 
+/// The requests that a [`Cluster`] sends. A new cluster has the permit to change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Permit {
+    /// No operation with [`Effect::Change`] is committed. It fails with [`Refusal::PolicyViolation`] instead. Its dry
+    /// run is still sent, because that changes nothing.
+    Read,
+    /// Every request is sent.
+    Change,
+}
+
 /// A call that has ended, with the link that [`Cluster::finish`] returns to its server.
 pub struct CompletedCall<R> {
     number: usize,
@@ -55,6 +65,11 @@ struct Outgoing {
 }
 
 impl Cluster {
+    /// Sets the permit for all further requests.
+    pub fn set_permit(&mut self, permit: Permit) {
+        self.permit = permit;
+    }
+
     /// Sends each of these servers its own request, concurrently. The servers count as not connected until the results
     /// are passed to [`finish`](Self::finish).
     pub fn start<O: Operation>(
@@ -113,7 +128,13 @@ impl Cluster {
     fn send(&mut self, number: usize, outgoing: Outgoing) -> CallFuture {
         let Outgoing { call, terms, access, login, is_commit, no_response, log } = outgoing;
         let grace = self.grace;
-        let taken = self.take_link(number, access);
+        // Every request passes this point, so no caller can change an HSM past its permit.
+        let taken = if is_commit && self.permit == Permit::Read {
+            tracing::error!(server = number, "a change was not sent, because its caller may only read");
+            Err(ServerError::Refused(Refusal::PolicyViolation))
+        } else {
+            self.take_link(number, access)
+        };
         let limits = self.limits;
         let interrupt = self.interrupt.clone();
         let pending = self.pending();

@@ -13,8 +13,8 @@ use serde::Deserialize;
 
 use super::{Dial, OpenOutcome};
 use files::config::{self, Home};
-use files::layout::{CLONE_DIRECTORY, CONTROL_SOCKET, SETTINGS, present_hsm_directories};
-use files::{FileId, limit, read_regular_text, shell_argument};
+use files::layout::{CONTROL_SOCKET, SETTINGS, present_hsm_directories};
+use files::{ExecCluster, FileId, limit, read_regular_text, shell_argument};
 use protocol::device::Member;
 use wire::cluster_name::{cluster_id, read_cluster_name};
 use wire::link::Link;
@@ -35,21 +35,21 @@ impl Dial {
         // In a rehearsal, every HSM that responds is a copy, and is meant to be one.
         let home = self.home.as_ref().filter(|_| !files::rehearsal::is_active())?;
         let directory_of_hsm = link.directory();
-        let runs_from = |hsms: &[PathBuf]| hsms.iter().any(|hsm| FileId::of(hsm) == Some(directory_of_hsm));
+        let refusal_outside = |test_cluster: ExecCluster| {
+            (!test_cluster.hsms.contains(&directory_of_hsm)).then(|| {
+                "the installed configuration leads outside the test cluster of `hsmd exec`; name the test cluster, \
+                 \"$CLOUDHSM_CLUSTER_DIR\", or the other cluster's directory"
+                    .to_owned()
+            })
+        };
 
         match home {
-            Home::TestCluster(directory) => {
-                let hsms =
-                    [directory, &directory.join(CLONE_DIRECTORY)].map(|it| present_hsm_directories(it));
-                (!runs_from(&hsms.concat())).then(|| {
-                    "the installed configuration leads outside the test cluster of `hsmd exec`; name the test cluster, \
-                     \"$CLOUDHSM_CLUSTER_DIR\", or the other cluster's directory"
-                        .to_owned()
-                })
-            }
+            Home::TestCluster(directory) => refusal_outside(ExecCluster::in_directory(directory)),
+            Home::AncestorsTestCluster => refusal_outside(ExecCluster::of_ancestor()?),
             Home::Directory(directory) => {
                 let hsms = present_hsm_directories(directory);
-                let is_wrong = !runs_from(&hsms) && self.takes_place_of_member(&hsms, link);
+                let is_member = hsms.iter().any(|hsm| FileId::of(hsm) == Some(directory_of_hsm));
+                let is_wrong = !is_member && self.takes_place_of_member(&hsms, link);
                 is_wrong.then(|| {
                     format!(
                         "another cluster or a copy is at this address, not {}; name that cluster's own directory, or \

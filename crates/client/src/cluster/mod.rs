@@ -81,7 +81,7 @@ use protocol::Operation;
 use server::Attempt;
 use wire::Limits;
 
-pub use call::CompletedCall;
+pub use call::{CompletedCall, Permit};
 pub use change::{ChangeOutcome, Choice, PreparedChange, Supervisor};
 #[doc(hidden)]
 pub use home::covers;
@@ -136,6 +136,8 @@ pub struct Cluster {
     are_servers_pinned: bool,
     /// Whether injected faults must not count the current requests: see [`uncounted`](Self::uncounted).
     pub(crate) is_uncounted: bool,
+    /// Whether requests may change the HSMs.
+    permit: Permit,
 }
 
 /// The outcome of reconnecting to a server.
@@ -171,6 +173,7 @@ impl Cluster {
             required_cluster: None,
             are_servers_pinned: false,
             is_uncounted: false,
+            permit: Permit::Change,
         }
     }
 

@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::cluster::{
-    Cluster, EndingLogins, PendingServers, PreparedRequest, Server, ServerError, WaitPolicy,
+    Cluster, EndingLogins, PendingServers, Permit, PreparedRequest, Server, ServerError, WaitPolicy,
 };
 use crate::dispatch::ServerResults;
 use crate::health::Observation;
@@ -133,6 +133,11 @@ impl Connection {
     #[must_use]
     pub fn settings(&self) -> &Settings {
         &self.shared.settings
+    }
+
+    /// Sets the permit for all further requests of this connection.
+    pub fn set_permit(&mut self, permit: Permit) {
+        self.cluster.set_permit(permit);
     }
 
     /// Returns a live view of the HSMs that are being waited for.

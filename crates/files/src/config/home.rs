@@ -6,6 +6,7 @@
 use std::env;
 use std::path::{self, Path, PathBuf};
 
+use crate::ExecCluster;
 use crate::layout::{CLUSTER_VARIABLE, INSTALLED, MASTER, REPORT_FILE, STORE, present_hsm_directories};
 
 /// The cluster that a configuration file is meant for.
@@ -17,16 +18,22 @@ pub enum Home {
     /// The file is installed on this machine, and the program runs under `hsmd exec`, whose test cluster has this
     /// directory. Only that cluster and its clone may respond.
     TestCluster(PathBuf),
+    /// Like `TestCluster`, for a program that has lost the variables of `hsmd exec`. This holds only for as long as
+    /// `hsmd exec` is a living ancestor of the program.
+    AncestorsTestCluster,
 }
 
 impl Home {
     /// Returns the home of the configuration file at this path. Most files outside a cluster's directory have none.
     pub(super) fn of(config: &Path) -> Option<Self> {
         let directory = config.canonicalize().ok()?.parent()?.to_owned();
-        if let Some(test_cluster) = exec_directory()
-            && (is_installed(&directory) || path::absolute(config).ok()?.parent().is_some_and(is_installed))
-        {
-            return Some(Self::TestCluster(test_cluster));
+        if is_installed(&directory) || path::absolute(config).ok()?.parent().is_some_and(is_installed) {
+            if let Some(test_cluster) = exec_directory() {
+                return Some(Self::TestCluster(test_cluster));
+            }
+            if ExecCluster::of_ancestor().is_some() {
+                return Some(Self::AncestorsTestCluster);
+            }
         }
         // Settings alone make no HSM: a directory of templates may have an `hsmd.json` beside a client's file.
         let is_hsm =

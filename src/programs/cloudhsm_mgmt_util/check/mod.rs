@@ -22,14 +22,13 @@ use files::{Protection, StdoutRule};
 use super::batch::{self, Ended, Pace, Worker};
 use super::hsms::{HsmArguments, Hsms};
 use crate::programs::error::ProgramError;
-use crate::runner::CheckMode;
 use crate::transcript::check::case::Case;
 use crate::transcript::check::first_play::FirstPlay;
 use crate::transcript::check::search::Found;
-use crate::transcript::check::verdict::Verdict;
+use crate::transcript::check::verdict::{CheckMode, Verdict};
 use crate::transcript::check::{case, junit, left_out, search, setups, verdict};
 use crate::transcript::text_file::TextFile;
-use crate::transcript::{Finding, FindingKind, NamedHandles, Playback};
+use crate::transcript::{Finding, FindingKind, Playback};
 use crate::ui;
 use crate::ui::sanitize::{printed, shown_path};
 use prompt::PromptRequest;
@@ -102,25 +101,25 @@ const ABOUT: &str = "\
 Replay transcripts and show the lines that differ
 
 A transcript is a saved session of cloudhsm_mgmt_util, key_mgmt_util or cloudhsm-cli, or a Markdown page that shows one. \
-check types the text after each prompt, and compares the rest with the output. Each file gets a new test cluster. On a \
-lasting cluster, check stops at the first difference. An update deletes nothing there below a difference, a failure, or a \
-command that was left out. A warning fails its file.
+check types the text after each prompt, and compares the rest with the output. Each file gets a new test cluster, unless \
+--config names a cluster. A file may only read a lasting cluster; with --rehearse it runs on a copy, and with --disposable \
+it may change the cluster. What commands write goes to a scratch directory. A warning fails its file.
 
 Examples:
   cloudhsm_mgmt_util check runbooks
   cloudhsm_mgmt_util check --update --dev 2 leaver.transcript
   cloudhsm_mgmt_util check --prompt leaver.transcript
+  cloudhsm_mgmt_util check --rehearse --config prod leaver.transcript
 
 docs/transcripts.md and docs/runbooks.md are the guides, and docs/reference/check.md explains wildcards and reports.";
 
-const ON_ERROR: &str = "Stop or continue after a failed command; on a lasting cluster, continue turns off every stop, also \
-    before a deletion [default: continue on a test cluster; stop on any other]";
+const ON_ERROR: &str = "Stop or continue after a failed command [default: continue]";
 
 const EXIT_CODES: &str = "\
 Exit codes:
   0  every transcript passed, or was updated
   1  the output differs, a line was not run, a fault never fired, or a transcript runs nothing
-  2  usage or configuration error, or an invalid transcript or setup
+  2  usage or configuration error, an invalid transcript or setup, or a change to a lasting cluster
 With --fail-skipped, a skipped page or recording gives 1.
 A warning gives 2 if it is known before the file runs, and otherwise 1.";
 
@@ -137,18 +136,12 @@ struct Checked {
     reports: String,
     /// The file, and the text that is to replace it.
     update: Option<(TextFile, String)>,
-    /// Whether `--update` has run commands whose changes last, so that a second update would repeat those changes.
-    ran_update_on_lasting_cluster: bool,
-    /// Whether `--update` has tried this file as one of several on a lasting cluster. The same command line would then
-    /// also repeat the changes of the other files.
-    shares_lasting_update: bool,
 }
 
 /// Whether a run has given the messages that it gives only for the first file to which they apply.
 #[derive(Default)]
 struct SaidOnce {
     size_note: bool,
-    update_alone: bool,
     failed_start: bool,
 }
 
@@ -181,7 +174,7 @@ impl CheckArguments {
             junit::supersede(path, &cases);
         }
 
-        let (hsms, _rehearsal) = match arguments.hsms.load(arguments.mode()) {
+        let (hsms, _rehearsal) = match arguments.hsms.load() {
             Ok((hsms, rehearsal)) => (Arc::new(hsms), rehearsal),
             Err(error) => {
                 for case in &mut cases {
@@ -190,7 +183,6 @@ impl CheckArguments {
                 return write_junit(&cases).and(Err(error));
             }
         };
-        hsms.note_accepted_directives();
 
         let signal = Arc::clone(&arguments).check_all(Arc::clone(&hsms), found, &mut cases);
         let written = write_junit(&cases);
@@ -217,17 +209,13 @@ impl CheckArguments {
         let jobs = self.job_count();
         let print = self.printer();
         let count = found.len();
-        let tests = found.iter().filter(|file| file.verdict.is_none()).count();
         let stop = Arc::new(OnceLock::new());
         let fail_fast = self.fail_fast;
         // A file can still fail when its update is written, and the next file must not have started by then.
         let pace = if fail_fast && self.update { Pace::AfterReport } else { Pace::AtOnce };
         let workers_stop = Arc::clone(&stop);
-        let named_handles = self.named_handles(&hsms, &found);
         let work = move |index, worker: &Worker| {
-            hsms.guard.set_later_handles(named_handles.below(index));
-            let is_last = index + 1 == count;
-            Some(self.check_file(&hsms, found.get(index)?, is_last, tests, worker, &workers_stop))
+            Some(self.check_file(&hsms, found.get(index)?, worker, &workers_stop))
         };
         let mut said = SaidOnce::default();
         batch::run(count, jobs, pace, work, |index, ended| match (cases.get_mut(index), ended) {
@@ -240,21 +228,6 @@ impl CheckArguments {
             (Some(case), Ended::Interrupted) => case.verdict = Verdict::Interrupted,
             (None, _) | (_, Ended::Done(None) | Ended::NotRun) => {}
         })
-    }
-
-    /// Returns the handles that the files name, if an update is to run them on HSMs that keep their keys. A later file
-    /// may then name a key that an earlier one creates.
-    fn named_handles(&self, hsms: &Hsms, found: &[Found]) -> NamedHandles {
-        if !self.update || !hsms.has_safety_stops() {
-            return NamedHandles::default();
-        }
-        // The first file follows no other, and a file that already has a verdict does not run.
-        let later = found.iter().enumerate().skip(1).filter(|(_, file)| file.verdict.is_none());
-        NamedHandles::of_files(
-            later.map(|(index, file)| (index, file.path.as_path())),
-            &self.values,
-            hsms.kind(),
-        )
     }
 
     /// Returns the files to check or to skip, and the paths of the setup files.
@@ -275,8 +248,7 @@ impl CheckArguments {
             // created, writing the report gives that error.
             let _ = junit::create_directory(report);
             let inputs = found.iter().map(|file| &file.path).chain(setups).chain(&self.hsms.config);
-            // With `--junit *.txt`, the first script would not run. On a configured cluster, the next script might then
-            // delete a key that the first one was to export.
+            // With `--junit *.txt`, the first script would be taken for the report, and would not run.
             let script = (self.hsms.is_configured() && junit::is_script(report)).then_some("a script");
             if let Some(what) = junit::would_destroy(report, inputs).or(script) {
                 return Err(ProgramError::ReportWouldReplace { name: shown_path(report), what });
@@ -303,7 +275,7 @@ impl CheckArguments {
     }
 
     /// Checks a file on a worker thread. The messages are returned instead of printed, so that they can appear in the
-    /// order of the files. `tests` is the number of all files to play.
+    /// order of the files.
     ///
     /// If no further file may start after this file, `stop` is set to the reason. If `stop` is already set, the file is
     /// not played.
@@ -311,8 +283,6 @@ impl CheckArguments {
         &self,
         hsms: &Hsms,
         found: &Found,
-        is_last: bool,
-        tests: usize,
         worker: &Worker,
         stop: &OnceLock<FindingKind>,
     ) -> Checked {
@@ -325,8 +295,6 @@ impl CheckArguments {
             coverage: String::new(),
             reports: String::new(),
             update: None,
-            ran_update_on_lasting_cluster: false,
-            shares_lasting_update: false,
         };
 
         if let Some((verdict, finding)) = &found.verdict {
@@ -345,21 +313,14 @@ impl CheckArguments {
                 Err(errors) => checked.case.end_command(Verdict::Invalid, errors),
             }
             checked.reports = reports;
-            checked.shares_lasting_update = self.update && hsms.kind().is_lasting() && tests > 1;
             checked.case.time = start.elapsed();
         }
 
         if self.fail_fast {
             stop_after_failure(&checked.case, stop);
         }
-        // On a cluster that keeps its changes, a file that fails without running also ends the run, because later files
-        // may rely on what it would have done.
-        let could_not_run = matches!(checked.case.verdict, Verdict::Invalid | Verdict::FailedAsSkipped);
-        if checked.case.has_stopped() || (could_not_run && hsms.has_safety_stops()) {
-            stop.get_or_init(|| FindingKind::AfterStop(checked.case.name.clone()));
-        }
-        if stop.get().is_some() || is_last {
-            checked.case.findings.extend(hsms.take_standing_faults());
+        if checked.case.has_failed_login() {
+            stop.get_or_init(|| FindingKind::AfterFailedLogin(checked.case.name.clone()));
         }
         checked
     }
@@ -387,8 +348,6 @@ impl CheckArguments {
         }
         checked.case.diff = played.diff(&file.name);
         checked.case.end_command(verdict, findings);
-        checked.ran_update_on_lasting_cluster =
-            self.update && hsms.kind().is_lasting() && played.commands > 0;
         if verdict == Verdict::Updated {
             if played.has_new_failure {
                 checked.case.findings.push(FindingKind::ExpectsFailures(played.failures.len()).into());
@@ -424,21 +383,6 @@ impl Checked {
             let is_refusal = error.kind == FindingKind::ChangedOnDisk;
             self.case
                 .end_command(if is_refusal { Verdict::NotUpdated } else { Verdict::Invalid }, vec![error]);
-        }
-        if self.ran_update_on_lasting_cluster && self.case.invites_another_update() {
-            self.case.findings.push(FindingKind::RanOnLastingCluster.into());
-        }
-        // If a later file names the handle of this file's new key, an update of this file alone would hide that the
-        // handle has changed.
-        let has_named_handle =
-            self.case.findings.iter().any(|it| matches!(it.kind, FindingKind::NamedHandle(_)));
-        // A later file may have been kept from deleting by this one, so it must not be told to run alone.
-        if self.shares_lasting_update
-            && !has_named_handle
-            && self.case.invites_another_update()
-            && !mem::replace(&mut said.update_alone, true)
-        {
-            self.case.findings.push(FindingKind::UpdateAlone.into());
         }
         report_lines(&self.reports);
         report_lines(&self.case.messages());

@@ -24,8 +24,8 @@ impl CheckArguments {
     ) -> Result<Playback, Vec<Finding>> {
         let played = match (&file.runbook, file.saved.kind()) {
             (Some(runbook), _) => {
-                let prepared = runbook.prepare(&self.values, hsms.kind())?;
-                self.refuse_warnings(hsms, file)?;
+                let prepared = runbook.prepare(&self.values, hsms.kind)?;
+                refuse_warnings(file)?;
                 if !runbook.has_sessions() {
                     return Ok(Playback::default());
                 }
@@ -42,7 +42,7 @@ impl CheckArguments {
             (None, Kind::Script) if self.update => {
                 refuse_conflicts(&file.saved.text)?;
                 reject_passwords(&self.hsms, file)?;
-                self.refuse_warnings(hsms, file)?;
+                refuse_warnings(file)?;
                 let setup = self.hsms.setup.as_deref();
                 let recording =
                     Recording { script: file, setup, directives: &[], destination: file.directory() };
@@ -55,13 +55,7 @@ impl CheckArguments {
             (None, Kind::Transcript | Kind::Other) => Err(FindingKind::NoSession.into()),
         };
 
-        played.map_err(|error| {
-            let has_run_partly =
-                matches!(error.kind, FindingKind::Directive { .. } | FindingKind::WouldRecordStdout);
-            let note = (has_run_partly && self.update && hsms.kind().is_lasting())
-                .then(|| FindingKind::RanOnLastingCluster.into());
-            [error].into_iter().chain(note).collect()
-        })
+        played.map_err(|error| vec![error])
     }
 
     /// Plays a file whose session may have been driven by a program or typed by a person. The tools print different
@@ -100,18 +94,12 @@ impl CheckArguments {
         let play = |runner: &Rc<Runner>| prepared.replay(runner, played_as, None);
         if self.update { hsms.run_to_save(file, worker, play) } else { hsms.run(file, worker, play) }
     }
+}
 
-    /// Fails if the file has a warning that is known before it runs.
-    fn refuse_warnings(&self, hsms: &Hsms, file: &TextFile) -> Result<(), Vec<Finding>> {
-        let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
-        let mut warnings: Vec<Finding> =
-            spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
-        if let Some(runbook) = &file.runbook {
-            let cluster = hsms.kind();
-            let deletions =
-                if cluster.is_lasting() { runbook.deletions(&self.values, cluster) } else { Vec::new() };
-            warnings.extend(runbook.warnings(&deletions));
-        }
-        if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
-    }
+/// Fails if the file has a warning that is known before it runs.
+fn refuse_warnings(file: &TextFile) -> Result<(), Vec<Finding>> {
+    let spaces = file.saved.input_lines().filter(|(_, line)| UnusualSpace::find(line).is_some());
+    let mut warnings: Vec<Finding> = spaces.map(|(number, _)| FindingKind::UnusualSpace.at(number)).collect();
+    warnings.extend(file.page().iter().flat_map(|page| page.warnings.iter().cloned()));
+    if verdict::escalate(&mut warnings, FindingKind::WarnedAtReading) { Err(warnings) } else { Ok(()) }
 }

@@ -102,7 +102,7 @@ impl PromptRequest {
     ) -> Result<(), NoPrompt> {
         let file = self.file.as_ref().ok_or(NoPrompt::Invalid)?;
         let runbook = file.runbook.as_ref().ok_or(NoPrompt::Invalid)?;
-        let prepared = runbook.prepare(values, hsms.kind()).map_err(|_| NoPrompt::Invalid)?;
+        let prepared = runbook.prepare(values, hsms.kind).map_err(|_| NoPrompt::Invalid)?;
         let line = self.chosen_line.or(case.first_play.differing_line).ok_or(match case.verdict {
             Verdict::Passed => NoPrompt::NoDifference,
             Verdict::Invalid => {

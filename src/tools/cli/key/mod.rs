@@ -65,8 +65,8 @@ impl Command {
         match self {
             Self::Delete(_) => Intent::Delete,
             Self::List(_) | Self::GenerateFile(_) | Self::Wrap(_) => Intent::Read,
-            Self::GenerateAsymmetricPair(_) | Self::GenerateSymmetric(_) | Self::Import(_) => Intent::Change,
-            Self::Replicate(_) | Self::Unwrap(_) => Intent::Change,
+            Self::GenerateAsymmetricPair(_) | Self::GenerateSymmetric(_) => Intent::Generate,
+            Self::Import(_) | Self::Replicate(_) | Self::Unwrap(_) => Intent::Change,
             Self::SetAttribute(_) | Self::Share(_) | Self::Unshare(_) => Intent::Change,
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::signing::approval::Approvals;
 use crate::tools::cmu::fan_out::read::success_formatter;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use client::dispatch::ServerResults;
 use client::tokens::{Submission, approve};
@@ -22,6 +22,7 @@ The approval file names the token file and the number of approvals. For each app
 (2 for CO, 1 for CU), name and signature file. Sign the token file with openssl dgst -sha256 -sign, or with
 cloudhsm_mgmt_util sign, which also writes the approval file. The user who requested the token may approve it too.",
     example: "approveToken approval.txt",
+    successor: Successor::Gone("pass the signed token file to the command that needs it, with `--approval`"),
     permission: Some(Permission::of::<quorum::ApproveToken>()),
     build: |args| Ok(Box::new(ApproveToken { file: args.text(&FILE)? })),
 };
@@ -34,13 +35,13 @@ struct ApproveToken {
 
 impl Action for ApproveToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let permit = session.permit()?;
+        session.permit()?;
         let file_error = |error| Stop::failed(format!("{}: {error}", self.file));
         let approvals = Approvals::load(&self.file).map_err(file_error)?;
         let scope = session.scope();
         session.reconnect(&scope);
-        let Submission { rehearsed: dry_runs, performed: commits } = session
-            .permitted(permit, async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
+        let Submission { rehearsed: dry_runs, performed: commits } =
+            session.watched(async |cluster| approve(cluster, &scope, approvals.requests()).await)?;
         report_failures(session, &approvals, &dry_runs);
         report_failures(session, &approvals, &commits);
 

@@ -8,7 +8,7 @@ use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use protocol::second_factor::{GetDigest, Purpose};
@@ -32,6 +32,7 @@ Changing the PRECO's password on a new HSM makes that user a CO, and activates t
 With -2fa, a CO also gets a new second factor, as described for createUser. Without -2fa, any existing second factor
 is removed, along with the key that is registered for approvals.",
     example: "changePswd PRECO admin -hpswd",
+    successor: Successor::Is("user change-password --username <user-name> --role <role>"),
     permission: Some(Permission::of::<user::ChangePassword>()),
     build: |args| Ok(Box::new(ChangePswd(Credentials::parse(args)?))),
 };

@@ -4,7 +4,7 @@ use crate::tools::Bearing;
 use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use protocol::Refusal;
@@ -25,6 +25,7 @@ stolen a password. AWS's CMU does not have this command.
 An application that uses the OpenSSL engine or provider logs in again at its next operation. To change its password,
 stop the application first, or send closeSessions and changePswd in one script.",
     example: "closeSessions CU alice",
+    successor: Successor::Gone("the sessions of other users cannot be closed"),
     permission: Some(Permission::of::<EndSessions>()),
     build: |args| {
         let type_word = args.text(&USER_TYPE)?;

@@ -19,7 +19,7 @@ use crate::tools::cmu::compare::{
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, ParsedArgs, Permission};
 use crate::tools::sdk3::OutputFile;
 use crate::ui::{Screen, rows};
@@ -60,6 +60,7 @@ another cost or kind of salt counts as different (different hash parameters) unt
 
 The exit code is 4 if anything other than a user ID differs.",
     example: "compareHSM 0",
+    successor: Successor::Gone("`user list` and `key list --verbose` report differences as inconsistent"),
     permission: Some(Permission::of::<PrintKeys>()),
     build: |args| {
         let is_full = args.has(&FULL);

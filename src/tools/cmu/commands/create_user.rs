@@ -8,7 +8,7 @@ use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
 use crate::tools::cmu::fan_out::left_behind::warn_in_server_mode;
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use client::cluster::ServerError;
@@ -32,6 +32,7 @@ With -2fa, a new CO gets a second factor. The command writes digests to the file
 them and added the public key (cloudhsm_mgmt_util sign does both). Every later login needs such signatures, and the
 key is also registered for quorum approvals.",
     example: "createUser CU alice -hpswd",
+    successor: Successor::Is("user create --username <user-name> --role <role>"),
     permission: Some(Permission::of::<user::CreateUser>()),
     build: |args| Ok(Box::new(CreateUser(Credentials::parse(args)?))),
 };

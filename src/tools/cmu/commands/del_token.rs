@@ -2,7 +2,7 @@
 
 use crate::signing::token_file;
 use crate::tools::cmu::fan_out::read::{print_responses, success_formatter};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use client::cluster::PreparedRequest;
 use protocol::quorum::DeleteTokens;
@@ -16,6 +16,7 @@ pub(super) static COMMAND: Command = Command {
 Deletes the tokens in a file written by getToken from every server, or in server mode from the selected one. The
 file itself is kept. With -all, deletes all of your tokens, including those of other sessions.",
     example: "delToken officer1.token",
+    successor: Successor::Is("quorum token-sign delete --scope user"),
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |args| {
         let selection =
@@ -38,7 +39,7 @@ enum TokenSelection {
 
 impl Action for DelToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let permit = session.permit()?;
+        session.permit()?;
         let operation = match self.selection {
             TokenSelection::All => DeleteTokens::All,
             TokenSelection::InFile(path) => match token_file::load(&path) {
@@ -49,7 +50,7 @@ impl Action for DelToken {
         let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
-        let responses = session.execute_change(permit, &scope, &PreparedRequest::new(operation)?);
+        let responses = session.execute(&scope, &PreparedRequest::new(operation)?);
         print_responses(session, COMMAND.name, scope.into_iter().zip(responses).collect(), |server, ()| {
             success(server)
         })

@@ -4,7 +4,7 @@ use crate::tools::cmu::arguments::rules::check_type;
 use crate::tools::cmu::arguments::{ABANDON_KEYS, USER_NAME, USER_TYPE};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use protocol::Refusal;
 use protocol::user::{self, UserType};
@@ -24,6 +24,7 @@ A CU who owns keys cannot be deleted. Nor can a CU without whom a key would have
 key's owner must first share it with another CU. With -abandonKeys after the name, that CU is deleted anyway, and
 nobody can ever approve an operation that needs that M value. After a refusal, a hint names all obstacles.",
     example: "deleteUser CU alice",
+    successor: Successor::Is("user delete --username <user-name> --role <role>"),
     permission: Some(Permission::of::<user::DeleteUser>()),
     build: |args| {
         let type_word = args.text(&USER_TYPE)?;

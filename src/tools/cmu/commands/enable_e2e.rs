@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Tally};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, Tally};
 use crate::ui::Console;
 use client::cluster::{Limitation, OpenOutcome, Server, ServerError};
 use wire::anchor::AnchorError;
@@ -23,6 +23,7 @@ have to log in on it again.
 
 The console does this at startup too, and repeating it is harmless.",
     example: "enable_e2e",
+    successor: Successor::Gone("connections are always encrypted"),
     permission: None,
     build: |_| Ok(Box::new(EnableE2e)),
 };

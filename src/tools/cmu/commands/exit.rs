@@ -1,7 +1,7 @@
 //! The `exit` command.
 
 use crate::tools::Bearing;
-use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
@@ -11,6 +11,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Leaves server mode, so that commands go to every server again. To end the program, use quit.",
     example: "exit",
+    successor: Successor::NO_SINGLE_SERVER,
     permission: None,
     build: |_| Ok(Box::new(Exit)),
 };

@@ -8,7 +8,7 @@ use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, USER_ID};
 use crate::tools::cmu::fan_out::read::{filter_responses, success_formatter};
 use crate::tools::cmu::fan_out::report::Report;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{
     Argument, KeyOfPair, Kind, ParsedArgs, Permission, UsageError, handle_range, is_label_in_list,
 };
@@ -34,6 +34,7 @@ same hash have the same keys, owners and sharing. Attributes are not part of the
 -k restricts the lists to the given handles, such as 6-9,131078. With an output file, the lists are written to that
 file, replacing its contents.",
     example: "findAllKeys 3 1",
+    successor: Successor::Is("key list"),
     permission: Some(Permission::of::<ListKeys>()),
     build: |args| {
         let user = UserRef::parse(args, &USER_ID)?;

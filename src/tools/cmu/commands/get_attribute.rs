@@ -4,7 +4,7 @@ use crate::tools::cmu::arguments::attribute::{ATTRIBUTE, AttributeSelection, par
 use crate::tools::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::tools::cmu::fan_out::read::send_to_all;
 use crate::tools::cmu::fan_out::report::Report;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{KeyOfPair, Permission};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, printed, random_attributes, wrap_digits};
@@ -24,6 +24,7 @@ Shows an attribute of a key on each server. Give the attribute by number or name
 (OBJ_ATTR_ALL) shows all of the key's attributes. The key must be yours, shared with you, or public. With an output
 file, the values are written to that file, replacing its contents.",
     example: "getAttribute 262170 354",
+    successor: Successor::LIST_ONE_KEY,
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;

@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::send_to_all;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, certificate_kind};
@@ -29,7 +29,8 @@ Writes one of the server's certificates to a file in PEM, replacing its contents
 An HSM in an uninitialized cluster has neither 4 nor 8. In limited commands mode, the server that sends the
 certificate is not authenticated.",
     example: "getCert /tmp/PO.crt 4",
-    permission: Some(Permission::of::<GetCertificate>()),
+    successor: Successor::CERTIFICATES,
+    permission: Some(Permission::of::<GetCertificate>().in_server_mode()),
     build: |args| {
         let file = OutputFile::parse(args, &FILE)?;
         let kind = certificate_kind(args, &TYPE)?;

@@ -1,7 +1,7 @@
 //! The `getClusterInfo` command.
 
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -16,6 +16,7 @@ pub(super) static COMMAND: Command = Command {
 Shows the node ID, host name and port of every HSM in the cluster, as reported by each server. Compare them with the
 configuration file, because changes do not reach a member that is not listed there.",
     example: "getClusterInfo",
+    successor: Successor::NO_SINGLE_SERVER,
     permission: Some(Permission::of::<ListMembers>()),
     build: |_| Ok(Box::new(GetClusterInfo)),
 };

@@ -1,7 +1,7 @@
 //! The `getHSMInfo` command.
 
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use crate::tools::sdk3::hsm_info;
 use protocol::device::DescribeHsm;
@@ -15,6 +15,7 @@ pub(super) static COMMAND: Command = Command {
 Shows what each server reports about itself. The label, model and device numbers are those of AWS's hardware; the
 serial number, memory and firmware are the HSM's own.",
     example: "getHSMInfo",
+    successor: Successor::Is("cluster hsm-info"),
     permission: Some(Permission::of::<DescribeHsm>()),
     build: |_| Ok(Box::new(GetHsmInfo)),
 };

@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
 use crate::tools::cmu::fan_out::report::Report;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Permission};
 use crate::tools::sdk3::OutputFile;
 use client::cluster::Server;
@@ -18,6 +18,7 @@ Shows, for each server, whether a key is a token key or a session key, the ID of
 is shared with, and how many users must approve its use, if more than one. The key must be yours, shared with you,
 or public. With an output file, the results are written to that file, replacing its contents.",
     example: "getKeyInfo -k 262177",
+    successor: Successor::LIST_ONE_KEY,
     permission: Some(Permission::of::<DescribeKey>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;

@@ -3,7 +3,7 @@
 
 use crate::tools::cmu::arguments::{SERVICE, parse_service};
 use crate::tools::cmu::fan_out::read::read_and_print;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use protocol::quorum;
 
@@ -17,6 +17,7 @@ Shows, for each server, how many COs must approve an operation of the service. 1
 The services are 3 (USER_MGMT: createUser, deleteUser, syncUser, and changePswd for another user) and 4 (MISC_CO:
 setMValue). Each key has its own M value, which getKeyInfo shows.",
     example: "getMValue 3",
+    successor: Successor::Is("quorum token-sign list-quorum-values"),
     permission: Some(Permission::of::<quorum::GetMValue>()),
     build: |args| Ok(Box::new(GetMValue(quorum::GetMValue { service: parse_service(args)? }))),
 };

@@ -4,7 +4,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use crate::tools::cmu::arguments::{KEY_HANDLE, SERVICE, USER_NAME, parse_service};
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::success_formatter;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -27,6 +27,7 @@ A CO can get tokens for services 3 (USER_MGMT) and 4 (MISC_CO). A CU can get tok
 
 A token is valid for one operation in this session. It expires at logoutHSM, or after ten minutes.",
     example: "getToken 3 officer1 officer1.token",
+    successor: Successor::Is("quorum token-sign generate --service <service> --token <token-file>"),
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |args| {
         let service = parse_service(args)?;
@@ -57,7 +58,7 @@ struct GetToken {
 
 impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let permit = session.permit()?;
+        session.permit()?;
         let Self { operation, file } = *self;
         let cannot_write = |reason: WriteTokensError| Stop::failed(format!("cannot write {file}: {reason}"));
         // Check the file first, so that the servers do not issue tokens that cannot be saved.
@@ -66,8 +67,7 @@ impl Action for GetToken {
         let success = success_formatter(session, COMMAND.name);
         let scope = session.scope();
         session.reconnect(&scope);
-        let responses =
-            session.permitted(permit, async |cluster| get_tokens(cluster, &scope, &operation).await)?;
+        let responses = session.watched(async |cluster| get_tokens(cluster, &scope, &operation).await)?;
 
         let mut tokens = Vec::new();
         let mut result = Ok(());

@@ -1,7 +1,6 @@
 //! The `help` command, which prints the list of commands, or the help text (*page*) of one command.
 
-use crate::tools::advice::successor::{Successor, successor};
-use crate::tools::cmu::{Action, COMMANDS, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, COMMANDS, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Group, Kind, LookupError, ParsedArgs, Permission};
 use crate::ui::fold;
 use protocol::Access;
@@ -16,6 +15,7 @@ Without an argument, lists all commands. With a command's name, explains that co
 the commands that mention it. If the word is a heading of the list, the commands under that heading come first. No
 connection is needed.",
     example: "help createUser",
+    successor: Successor::Is("help"),
     permission: None,
     build: |args| Ok(Box::new(Help { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };
@@ -109,7 +109,7 @@ fn search_commands(word: &str) -> Option<String> {
 pub fn page(command: &Command) -> String {
     let page = format!(
         "\n{summary}\n\nDescription\n===========\n{description}\n\nSyntax: {syntax}\n\
-         Example: {example}\n{permission_lines}{successor_line}\n",
+         Example: {example}\n{permission_lines}{successor}\n",
         summary = command.summary,
         description = fold(&command.paragraphs().join("\n\n"), COLUMNS, 0),
         syntax = command.syntax(),
@@ -119,21 +119,9 @@ pub fn page(command: &Command) -> String {
             "enable_e2e" | "info" | "server" => "Who: anyone, even in limited commands mode\n".to_owned(),
             _ => permission_lines(command.permission),
         },
-        // The table of equivalents in `cloudhsm-cli` also serves key_mgmt_util, whose `exit` ends the program. The
-        // console's `exit` only leaves server mode, so its page shows the entry for `server`.
-        successor_line = successor_line(if command.name == "exit" { "server" } else { command.name }),
+        successor = command.successor,
     );
     fold(&page, COLUMNS, CONTINUATION_INDENT)
-}
-
-/// Returns the line that names the command's equivalent in `cloudhsm-cli`.
-#[must_use]
-pub fn successor_line(name: &str) -> String {
-    match successor(name) {
-        Some(Successor::Is(command)) => format!("In cloudhsm-cli: {command}\n"),
-        Some(Successor::Gone(why)) => format!("Not in cloudhsm-cli: {why}\n"),
-        None => String::new(),
-    }
 }
 
 /// Returns the lines that say who may run a command, and which approvals it needs.

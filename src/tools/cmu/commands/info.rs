@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::enable_e2e::has_failed_authentication;
 use crate::tools::cmu::arguments::SERVER;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, ParsedArgs};
 use client::cluster::Server;
 
@@ -18,6 +18,7 @@ pub(super) static COMMAND: Command = Command {
 Shows the name, address, connection state and HSM ID (partition) of one configured server, or of all of them, and
 the user who is logged in there from this console.",
     example: "info server 0",
+    successor: Successor::NO_SINGLE_SERVER,
     permission: None,
     build: |args| match args.surplus() {
         // The number must follow the word `server`. In `info 0`, the `0` is a surplus word, which is an error.

@@ -1,7 +1,7 @@
 //! The `listAttributes` command.
 
 use super::help::page;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Argument;
 use protocol::attribute::{ALL_ATTRIBUTES, ALL_ATTRIBUTES_NAME, Attribute};
 
@@ -14,6 +14,7 @@ pub(super) static COMMAND: Command = Command {
 Lists the names and numbers of the attributes; getAttribute and setAttribute accept either. A name needs no OBJ_ATTR_,
 and may have any case, as in getAttribute 6 label. In getAttribute, 512 (OBJ_ATTR_ALL) means all attributes.",
     example: "listAttributes",
+    successor: Successor::Gone("`key list --verbose` shows attributes by name"),
     permission: None,
     build: |args| Ok(Box::new(ListAttributes { is_help: args.has(&HELP) })),
 };

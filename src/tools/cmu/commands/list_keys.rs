@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::tools::cmu::compare::{self, format_ranges, logged_in_crypto_user};
 use crate::tools::cmu::failure::print_failure;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::ui::sanitize::shown;
 use client::cluster::PreparedRequest;
@@ -30,6 +30,7 @@ in lower case, also with --output json, whereas listUsers shows them as they wer
 A CU sees their own keys, keys shared with them, and public keys; a CO sees all keys. Session keys are not listed.
 AWS's CMU does not have this command.",
     example: "listKeys",
+    successor: Successor::Is("key list"),
     permission: Some(Permission::of::<SummarizeKeys>()),
     build: |args| Ok(Box::new(ListKeys { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };

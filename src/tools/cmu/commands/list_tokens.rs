@@ -3,7 +3,7 @@
 use super::get_token::format_token_info;
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::send_to_all;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -18,6 +18,7 @@ pub(super) static COMMAND: Command = Command {
 Shows all tokens on each server, with their service, owner, remaining validity, required number of approvals, and
 approvers so far. A token disappears once it has been used.",
     example: "listTokens",
+    successor: Successor::Is("quorum token-sign list"),
     permission: Some(Permission::of::<quorum::ListTokens>()),
     build: |_| Ok(Box::new(ListTokens)),
 };

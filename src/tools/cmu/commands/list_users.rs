@@ -1,7 +1,7 @@
 //! The `listUsers` command.
 
 use crate::tools::cmu::fan_out::read::{filter_responses, print_responses, read_and_print, send_to_all};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::ui::sanitize::shown;
 use client::cluster::Server;
@@ -20,6 +20,7 @@ compare the lists.
 With a user type such as CU, only users of that type are shown. With any other word, only users whose names contain
 it are shown.",
     example: "listUsers",
+    successor: Successor::Is("user list"),
     permission: Some(Permission::of::<user::ListUsers>()),
     build: |args| Ok(Box::new(ListUsers { word: args.optional_value(&WORD, ParsedArgs::text)? })),
 };

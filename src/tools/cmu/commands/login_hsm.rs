@@ -7,7 +7,7 @@ use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
 use crate::tools::cmu::second_factor::AuthFile;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
 use client::cluster::{LoggedInUser, ServerError};
@@ -38,6 +38,7 @@ that received them, until a CO runs changePswd, or the owner of the HSM runs hsm
 With -2fa, the command writes digests to the file, for you to sign with your second-factor key (cloudhsm_mgmt_util
 sign). It then prompts for the signed file; an empty line means the same file.",
     example: "loginHSM CO admin -hpswd",
+    successor: Successor::Is("login --username <user-name> --role <role>"),
     permission: Some(Permission::of::<Login>()),
     build: |args| Ok(Box::new(LoginHsm(Credentials::parse(args)?))),
 };

@@ -1,7 +1,7 @@
 //! The `logoutHSM` command.
 
 use crate::tools::cmu::fan_out::read::{read_and_print, success_formatter};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use protocol::session::Logout;
 
@@ -13,6 +13,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Logs out of every server, or in server mode out of the selected one. The connections stay open.",
     example: "logoutHSM",
+    successor: Successor::Is("logout"),
     permission: Some(Permission::of::<Logout>()),
     build: |_| Ok(Box::new(LogoutHsm)),
 };

@@ -1,6 +1,6 @@
 //! The `quit` command.
 
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "quit",
@@ -9,6 +9,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Disconnect from the servers and end the program",
     description: "Ends the program, in global mode or server mode. Ctrl-D on an empty line does the same.",
     example: "quit",
+    successor: Successor::Is("quit"),
     permission: None,
     build: |_| Ok(Box::new(Quit)),
 };

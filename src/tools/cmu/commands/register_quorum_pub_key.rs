@@ -5,7 +5,7 @@ use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::arguments::{USER_NAME, USER_TYPE};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use files::{AccessError, read};
 use protocol::quorum::{MAX_REGISTRATION_TOKEN, RegisterQuorumKey, Token};
@@ -24,6 +24,7 @@ use changePswd -2fa instead.
 The registration token is any file of 1 to 245 bytes. Its signature proves that you have the private key; create it
 with openssl dgst -sha256 -sign, or with cloudhsm_mgmt_util sign.",
     example: "registerQuorumPubKey CO officer1 officer1.token officer1.token.sig officer1.pub",
+    successor: Successor::Is("user change-quorum token-sign register --public-key <public-key> --signed-token <token>"),
     permission: Some(Permission::of::<RegisterQuorumKey>()),
     build: |args| {
         Ok(Box::new(RegisterQuorumPubKey {

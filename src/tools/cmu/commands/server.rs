@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::arguments::SERVER;
 use crate::tools::cmu::session::no_such_server;
-use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
     name: "server",
@@ -15,6 +15,7 @@ This applies even if the server is not connected. Each server keeps its login in
 
 A change in server mode makes the HSMs differ, so use it only for repairs.",
     example: "server 0",
+    successor: Successor::NO_SINGLE_SERVER,
     permission: None,
     build: |args| Ok(Box::new(EnterServerMode { number: args.number(&SERVER)? })),
 };

@@ -5,7 +5,7 @@ use crate::tools::cmu::arguments::KEY_HANDLE;
 use crate::tools::cmu::arguments::attribute::{SETTABLE, parse_settable};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use protocol::attribute::{self, Attribute, Value};
 
@@ -22,6 +22,7 @@ The key's owner can set the label (3) to a word of at most 128 bytes, and the fl
 528 to 0 or 1. A CO can set only the trusted flag (134). listAttributes shows the numbers, and the names that can be
 used instead.",
     example: "setAttribute 14 261 0",
+    successor: Successor::Is("key set-attribute --filter key-reference=<handle> --name <name> --value <value>"),
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;

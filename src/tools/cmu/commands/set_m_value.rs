@@ -4,7 +4,7 @@
 use crate::tools::cmu::arguments::{SERVICE, parse_service};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use protocol::quorum;
 
@@ -21,6 +21,7 @@ Approvals cannot be turned off again.
 The value of service 3 can be changed only after that of service 4 has been set, and service 4's value must never be
 lower than service 3's. Once it is set, setMValue needs an approved token for service 4.",
     example: "setMValue 3 2",
+    successor: Successor::Is("quorum token-sign set-quorum-value --service <service> --value <m>"),
     permission: Some(Permission::of::<quorum::SetMValue>()),
     build: |args| {
         let service = parse_service(args)?;

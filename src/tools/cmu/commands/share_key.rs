@@ -6,7 +6,7 @@ use crate::tools::cmu::arguments::{KEY_HANDLE, SHARING};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::fan_out::share::Share;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use client::cluster::ServerError;
 use protocol::Refusal;
@@ -29,6 +29,7 @@ can use them.
 A server refuses to end a share that it lacks. With -ifShared after the 0, each share ends wherever it exists or is
 still to arrive by replication, and the command does not prompt for confirmation.",
     example: "shareKey 262177 4,6 1",
+    successor: Successor::Is("key share --filter key-reference=<handle> --username <user-name> --role crypto-user"),
     permission: Some(Permission::of::<key::ShareKey>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;

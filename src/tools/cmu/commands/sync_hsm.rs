@@ -6,7 +6,6 @@
 
 use serde_json::Value;
 
-use crate::tools::Permit;
 use crate::tools::cmu::advice::direction::source_repairs;
 use crate::tools::cmu::advice::sharing::for_ended_quorum;
 use crate::tools::cmu::arguments::user_ref::UserRef;
@@ -25,7 +24,7 @@ use crate::tools::cmu::transfer::dry_run::DryRun;
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_users, execute_plans};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
 use client::interrupt::Interrupt;
 use protocol::Refusal;
@@ -57,7 +56,8 @@ never had, or has only lost, stays. A CO deletes nothing on a server with a quor
 Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
 additional users and keys on it count only if -delete had to leave them.",
     example: "syncHSM all",
-    permission: Some(Permission::of::<InsertKeys>()),
+    successor: Successor::NO_MANUAL_COPY,
+    permission: Some(Permission::of::<InsertKeys>().in_server_mode()),
     build: |args| {
         let destination = if args.has(&ALL) { None } else { Some(args.number(&SERVER)?) };
         let choice = if args.has(&USERS) {
@@ -103,7 +103,7 @@ impl Action for SyncHsm {
             return Err(Stop::not_in_server_mode());
         };
         let destinations = self.destinations(session, source)?;
-        let permit = session.permit_on(&destinations)?;
+        session.permit_on(&destinations)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
         let wanted =
@@ -135,16 +135,16 @@ impl Action for SyncHsm {
             return Err(Stop::Servers);
         }
         if plans.iter().all(CopyPlan::is_empty) {
-            sync.pass_on_lives(permit, &plans)?;
+            sync.pass_on_lives(&plans)?;
             // There is nothing to copy, so the first comparison is also the final one.
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, covers_all_servers);
         }
 
         confirm_with_banner(sync.session)?;
-        let results = sync.copy(permit, &plans)?;
+        let results = sync.copy(&plans)?;
         // This follows the copies, because they end the shares that a successor must not inherit.
-        sync.pass_on_lives(permit, &plans)?;
+        sync.pass_on_lives(&plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }
@@ -280,16 +280,15 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    fn pass_on_lives(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<(), Stop> {
+    fn pass_on_lives(&mut self, plans: &[CopyPlan]) -> Result<(), Stop> {
         let source = self.source;
         let interrupt = self.session.interrupt.clone();
-        let copying =
-            async |cluster: &mut _| copy_equal_users(permit, cluster, source, plans, &interrupt).await;
+        let copying = async |cluster: &mut _| copy_equal_users(cluster, source, plans, &interrupt).await;
         Ok(self.session.without_fault_count(copying)?)
     }
 
     /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
-    fn copy(&mut self, permit: Permit, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
+    fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
         let total = plans
             .iter()
             .flat_map(|plan| {
@@ -305,8 +304,7 @@ impl SyncRun<'_, '_> {
                 // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
                 // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
                 let previous_interrupt = cluster.set_interrupt(Interrupt::default());
-                let copied =
-                    execute_plans(permit, cluster, source, plans, &clusters, &progress, &interrupt).await;
+                let copied = execute_plans(cluster, source, plans, &clusters, &progress, &interrupt).await;
                 cluster.set_interrupt(previous_interrupt);
                 copied
             },

@@ -4,7 +4,7 @@ use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
 use crate::tools::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use client::copying::Key;
@@ -26,7 +26,8 @@ The other HSMs of the destination's cluster get the key only later, by replicati
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
-    permission: Some(Permission::of::<InsertKey>()),
+    successor: Successor::NO_MANUAL_COPY,
+    permission: Some(Permission::of::<InsertKey>().in_server_mode()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
         let destination = args.number(&SERVER)?;

@@ -7,7 +7,7 @@ use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::compare::{warn_if_user_stays_locked, warn_of_other_id};
 use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_after_user_change};
 use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -28,7 +28,8 @@ If the user already exists there with different credentials, the command prompts
 keeps their ID and keys. It says so if those credentials are the newer ones. This fails while the user is logged in
 there.",
     example: "syncUser 3 1",
-    permission: Some(Permission::of::<InsertUser>()),
+    successor: Successor::NO_MANUAL_COPY,
+    permission: Some(Permission::of::<InsertUser>().in_server_mode()),
     build: |args| {
         let user = UserRef::parse(args, &USER_ID)?;
         Ok(Box::new(SyncUser { user, destination: args.number(&SERVER)? }))

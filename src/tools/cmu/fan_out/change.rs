@@ -14,7 +14,6 @@ pub(in crate::tools::cmu) use super::change_wording::{AlreadyDone, Change, NewUs
 use super::members::record_missed_members;
 use super::read::success_formatter;
 use super::supervision::{ChangeSupervisor, DryRunResults, PromptState, UnanimousRejection};
-use crate::tools::Permit;
 use crate::tools::cmu::advice::forgotten_login::hint_at_missing_login;
 use crate::tools::cmu::advice::refused_login::password_mismatch_note;
 use crate::tools::cmu::advice::repair::{
@@ -35,7 +34,8 @@ impl Change {
         operation: O,
     ) -> Result<(), Stop> {
         let request = PreparedRequest::new(operation)?;
-        let mut pending = PendingChange::new(session.permit()?, session, self);
+        session.permit()?;
+        let mut pending = PendingChange::new(session, self);
         let scope = pending.start();
         let prepared = pending.dry_run(&scope, &request);
         pending.commit(prepared, &request)
@@ -65,7 +65,8 @@ impl Change {
         build_request: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<PreparedRequest<O>, Stop>,
     ) -> Result<(), Stop> {
         let probe = PreparedRequest::new(probe)?;
-        let mut pending = PendingChange::new(session.permit()?, session, self);
+        session.permit()?;
+        let mut pending = PendingChange::new(session, self);
         let scope = pending.start();
         let probed = pending.dry_run(&scope, &probe);
         if probed.servers().is_empty() {
@@ -90,7 +91,7 @@ struct PendingChange<'a, 'b> {
 }
 
 impl<'a, 'b> PendingChange<'a, 'b> {
-    fn new(_: Permit, session: &'a mut Session<'b>, change: Change) -> Self {
+    fn new(session: &'a mut Session<'b>, change: Change) -> Self {
         // If a server loses its login, advice suggests a command line that logs in again. But if the user's password is
         // known to differ between servers, no single login would work on all of them, so advice points to the help.
         let user = suitable_user(session, None);

@@ -12,7 +12,6 @@ pub(super) mod summary;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::compare::{CopyPlan, Name};
-use crate::tools::Permit;
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, CopyError, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
@@ -111,7 +110,6 @@ impl TransferResult {
 /// Executes the plans. Returns the result of each plan, and the source's failure if that ended the copying early.
 /// `clusters` has the numbers of the servers, grouped by cluster.
 pub(super) async fn execute_plans(
-    _: Permit,
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],
@@ -178,7 +176,6 @@ fn hold_back_keys_of_successors(
 /// Copies the plans' [equal users](CopyPlan::equal_users). A failure is not reported, because the servers do not differ
 /// in these users, and the next run tries again.
 pub(super) async fn copy_equal_users(
-    _: Permit,
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],

@@ -5,7 +5,6 @@
 //! it. Such a family is a cluster and the clusters that were created from its backups. Extracting the object changes
 //! nothing on the source. As the destination is the only server that changes, no dry run is needed.
 
-use crate::tools::Permit;
 use crate::tools::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_without_banner;
@@ -75,13 +74,13 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     route: CopyRoute,
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
-    let permit = session.permit_on(&[route.destination])?;
+    session.permit_on(&[route.destination])?;
     let response = query_server(session, route.source, T::Kind::extract(&[command.id()]));
     let extracted = only_result(T::Kind::extracted(response, BATCH_SIZE));
     let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
 
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
-    let mut inserted = route.insert::<T::Kind>(session, permit, &object, OnConflict::Compare);
+    let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
     if let Ok(InsertOutcome::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
@@ -90,7 +89,7 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
         // fails, record the destination as unchanged, as after a dry run.
         session.tally.accepted(route.destination);
         let object = route.extract_again(session, command)?.unwrap_or(object);
-        inserted = route.insert::<T::Kind>(session, permit, &object, OnConflict::Replace);
+        inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
     }
 
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
@@ -179,7 +178,6 @@ impl CopyRoute {
     fn insert<K: Copyable>(
         self,
         session: &mut Session<'_>,
-        permit: Permit,
         object: &MaskedObject,
         on_conflict: OnConflict,
     ) -> ServerResult<InsertOutcome<K::Id>> {
@@ -188,7 +186,7 @@ impl CopyRoute {
         else {
             return not_sent();
         };
-        let responses = session.execute_change(permit, &[self.destination], &prepare_request(insert)?);
+        let responses = session.execute(&[self.destination], &prepare_request(insert)?);
         only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), BATCH_SIZE))
     }
 

@@ -11,7 +11,7 @@ use crate::tools::kmu::transport::{
     read_error, unwrap_for_caller, write_output,
 };
 use crate::tools::kmu::wrapping::DEFAULT_IV;
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
 use files::{Content, exists, read};
@@ -31,6 +31,7 @@ written to a file, and printed in hex. If the key needs approvals, this consumes
 (USE_KEY). A key that is or was trusted is refused, because the HSMs would never decrypt the result; to import a key
 under it, use imSymKey or importPrivateKey.",
     example: "aesWrapUnwrap -f 3DES.key -w 6 -m 1 -out 3DES.key.wrapped",
+    successor: Successor::Gone("files cannot be encrypted; use the PKCS #11 library"),
     permission: Some(Permission::of::<WrapHost>()),
     build: |args| {
         Ok(Box::new(AesWrapUnwrap {

@@ -8,19 +8,20 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, Intent, NodeState, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, NodeState, Session, Successor};
 use client::tokens::{Submission, approve};
 use protocol::quorum;
 
 pub(super) static COMMAND: Command = Command {
     name: "approveToken",
-    intent: Intent::Read,
+    intent: Intent::Change,
     arguments: &[FILE],
     summary: "Approves an MxN service",
     description: "\
 Submits the signatures listed in an approval file, for a token that was issued in this session. Nothing is submitted
 if an HSM rejects one of them. Unreachable HSMs are skipped, and reported.",
     example: "approveToken -f approval.txt",
+    successor: Successor::Gone("pass the signed token file to the command that needs it, with `--approval`"),
     permission: Some(Permission::of::<quorum::ApproveToken>()),
     build: |args| Ok(Box::new(ApproveToken { file: args.text(&FILE)? })),
 };

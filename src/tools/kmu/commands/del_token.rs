@@ -7,16 +7,17 @@ use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use protocol::quorum::DeleteTokens;
 
 pub(super) static COMMAND: Command = Command {
     name: "delToken",
-    intent: Intent::Read,
+    intent: Intent::Change,
     arguments: &[FILE],
     summary: "delete Token(s)",
     description: "Deletes one of your tokens, or all of them.",
     example: "delToken -tf alice.token",
+    successor: Successor::Is("quorum token-sign delete --scope user"),
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |args| {
         let flags = args.optional_value(&FLAGS, ParsedArgs::number)?;

@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::sdk3::format_address;
 use client::keys::{self, DeleteError};
 use protocol::Refusal;
@@ -16,6 +16,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Delete Key",
     description: "Deletes one of your keys from every HSM of the cluster. The other key of a pair is kept.",
     example: "deleteKey -k 6",
+    successor: Successor::Is("key delete --filter key-reference=<handle>"),
     permission: Some(Permission::of::<key::DeleteKey>()),
     build: |args| Ok(Box::new(DeleteKey { handle: args.handle(&KEY)? })),
 };

@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, Kind};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::ui::hex;
 
 pub(super) static COMMAND: Command = Command {
@@ -14,6 +14,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Converts Error codes to Strings\n                          save key handle in fake PEM format",
     description: "Shows the message for a result code. No HSM is contacted.",
     example: "Error2String -r 0xdb",
+    successor: Successor::Gone("errors are reported as text, not as codes"),
     permission: None,
     build: |args| {
         let word = args.word(&RESPONSE)?;

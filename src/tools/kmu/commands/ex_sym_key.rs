@@ -6,7 +6,7 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
     Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_output,
 };
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use files::Content;
 use protocol::key::KeyClass;
 use protocol::wrap::WrapKey;
@@ -22,6 +22,7 @@ wrapping key and then decrypts it for this session; with -wk, this tool decrypts
 value, this consumes an approved token for service 6 (MANAGE_KEY). If the wrapping key has one, each step consumes a
 token for service 5 (USE_KEY).",
     example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
+    successor: Successor::NO_PLAINTEXT_EXPORT,
     permission: Some(Permission::of::<WrapKey>()),
     build: |args| {
         check_aes_wrap(args)?;

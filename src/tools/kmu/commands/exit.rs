@@ -1,7 +1,7 @@
 //! The `exit` command, which ends the session.
 
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
@@ -10,6 +10,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Exits this application",
     description: "Ends the session, which also ends the login and deletes session keys.",
     example: "exit",
+    successor: Successor::Is("quit"),
     permission: None,
     build: |_| Ok(Box::new(Exit)),
 };

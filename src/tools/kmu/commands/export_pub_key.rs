@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{check_writable, write_output};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use files::Content;
 use protocol::key::{KeyHandle, PublicKeyInfo, ReadPublicKey};
@@ -15,6 +15,9 @@ pub(super) static COMMAND: Command = Command {
     summary: "Exports RSA/DSA/EC Public key",
     description: "Writes any user's public key to a file in PEM.",
     example: "exportPubKey -k 10 -out public.pem",
+    successor: Successor::Is(
+        "key generate-file --encoding pem --path <key-file> --filter key-reference=<handle>",
+    ),
     permission: Some(Permission::of::<ReadPublicKey>()),
     build: |args| Ok(Box::new(ExportPubKey { handle: args.handle(&KEY)?, out: args.text(&OUT)? })),
 };

@@ -6,7 +6,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::Content;
 use key_file::write;
 use protocol::key::KeyHandle;
@@ -20,6 +20,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Writes a key with its attributes, owner and sharing to a file, encrypted for the HSMs of this clone family.",
     example: "extractMaskedObject -o 6 -out maskedObj",
+    successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<ExtractKey>()),
     build: |args| Ok(Box::new(ExtractMaskedObject { handle: args.handle(&KEY)?, file: args.text(&FILE)? })),
 };

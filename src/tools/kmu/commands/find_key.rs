@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::session::{any_success, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::ui::hex;
 use client::keys::found_anywhere;
 use protocol::key::{FindKeys, KeyClass, KeyType, Lifetime};
@@ -18,6 +18,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Finds the keys that you can use: your own, keys shared with you, and public keys. All criteria must match.",
     example: "findKey -c 4 -sess 0",
+    successor: Successor::Is("key list --filter attr.<name>=<value>"),
     permission: Some(Permission::of::<FindKeys>()),
     build: |args| Ok(Box::new(FindKey::parse(args)?)),
 };

@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use protocol::key::{DescribeKey, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
@@ -13,6 +13,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Find single Key",
     description: "Checks that a key is on every HSM of the cluster.",
     example: "findSingleKey -k 6",
+    successor: Successor::LIST_ONE_KEY,
     permission: Some(Permission::of::<DescribeKey>()),
     build: |args| Ok(Box::new(FindSingleKey { handle: args.handle(&KEY)? })),
 };

@@ -7,17 +7,18 @@ use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genDSAKeyPair",
-    intent: Intent::Change,
+    intent: Intent::Generate,
     arguments: &[MODULUS, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates a DSA Key Pair",
     description: "\
 Generates a DSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genDSAKeyPair -m 2048 -l DSA",
+    successor: Successor::Gone("DSA keys are not supported"),
     permission: Some(Permission::of::<GenerateKey>()),
     build: |args| {
         Ok(Box::new(GenDsaKeyPair { bits: args.number(&MODULUS)?, template: Template::parse(args)? }))

@@ -8,19 +8,20 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use client::dispatch::logged_in_first;
 use protocol::Refusal;
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genECCKeyPair",
-    intent: Intent::Change,
+    intent: Intent::Generate,
     arguments: &[CURVE, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an ECC Key Pair",
     description: "\
 Generates an EC key pair on one HSM, and copies it to the others under the same handles.",
     example: "genECCKeyPair -i 14 -l ecc14",
+    successor: Successor::Is("key generate-asymmetric-pair ec --curve <curve>"),
     permission: Some(Permission::of::<GenerateKey>()),
     build: |args| {
         let curve_id = args.number(&CURVE)?;

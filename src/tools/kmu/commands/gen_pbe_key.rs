@@ -6,7 +6,7 @@ use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::Refusal;
 
 pub(super) static COMMAND: Command = Command {
@@ -19,6 +19,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Deriving a key from a password is not allowed in FIPS mode, so this command always fails. No HSM is contacted.",
     example: "genPBEKey -c 1000 -hpswd -s 12345678 -l pbe",
+    successor: Successor::Gone("PBE keys are not supported"),
     permission: None,
     build: |args| {
         // The values are never used. They are parsed only so that invalid arguments get their usage error.

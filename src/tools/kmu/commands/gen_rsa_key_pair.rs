@@ -10,17 +10,18 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
 };
-use crate::tools::kmu::{Action, Command, Intent, Session, page};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor, page};
 use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genRSAKeyPair",
-    intent: Intent::Change,
+    intent: Intent::Generate,
     arguments: &[MODULUS, EXPONENT, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates an RSA Key Pair",
     description: "\
 Generates an RSA key pair on one HSM, and copies it to the others under the same handles.",
     example: "genRSAKeyPair -m 2048 -e 65537 -l rsa2048",
+    successor: Successor::Is("key generate-asymmetric-pair rsa --modulus-size-bits <modulus length>"),
     permission: Some(Permission::of::<GenerateKey>()),
     build: |args| {
         let bits = args.number(&MODULUS)?;

@@ -8,17 +8,18 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{
     ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
 };
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::Refusal;
 use protocol::key::{GenerateKey, KeyHandle, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genSymKey",
-    intent: Intent::Change,
+    intent: Intent::Generate,
     arguments: &[TYPE, SIZE, LABEL, ID, MINIMUM, M_VALUE, NEX, SESSION, TIMEOUT, USERS, ATTEST],
     summary: "Generates a Symmetric keys",
     description: "Generates a symmetric key on one HSM and copies it to the others under the same handle.",
     example: "genSymKey -t 31 -s 32 -l aes256",
+    successor: Successor::Is("key generate-symmetric aes --key-length-bytes <key-size>"),
     permission: Some(Permission::of::<GenerateKey>()),
     build: |args| {
         let kind = RequestedKey::parse(args.number(&TYPE)?, args.number(&SIZE)?)?;

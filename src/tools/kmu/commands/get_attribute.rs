@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::attest::{ATTEST, attest};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{printed, random_attributes};
 use crate::ui::hex;
@@ -25,6 +25,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Reads an attribute from an object",
     description: "Writes one attribute of a key, or all of them, to a file, replacing its contents.",
     example: "getAttribute -o 6 -a 512 -out attr_6",
+    successor: Successor::LIST_ONE_KEY,
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |args| {
         let handle = args.handle(&KEY)?;

@@ -5,7 +5,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{check_writable, write_error, write_output};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::Content;
 use key_file::{check_referable, fake_pem};
 use protocol::Refusal;
@@ -21,6 +21,7 @@ pub(super) static COMMAND: Command = Command {
 Writes the handle of an RSA or EC private key to a file that looks like a private key in PEM. The file contains the
 real public values, but the private key does not leave the HSM.",
     example: "getCaviumPrivKey -k 15 -out cavKey.pem",
+    successor: Successor::Is("key generate-file --encoding reference-pem --path <file> --filter key-reference=<handle>"),
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |args| Ok(Box::new(GetCaviumPrivKey { handle: args.handle(&KEY)?, out: args.text(&OUT)? })),
 };

@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, certificate_kind};
 use protocol::certificate::{CertificateKind, GetCertificate};
@@ -17,6 +17,7 @@ pub(super) static COMMAND: Command = Command {
 Writes a certificate from the first HSM that responds to a file in PEM, replacing its contents. An HSM in an
 uninitialized cluster has neither type 4 nor type 8.",
     example: "getCert -f userRoot.crt -s 4",
+    successor: Successor::CERTIFICATES,
     permission: Some(Permission::of::<GetCertificate>()),
     build: |args| {
         let file = OutputFile::parse(args, &FILE)?;

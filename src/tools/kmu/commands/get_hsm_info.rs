@@ -3,7 +3,7 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::sdk3::hsm_info;
 use protocol::device::DescribeHsm;
 
@@ -14,6 +14,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Gets the HSM Information",
     description: "Shows the serial number, memory and firmware of each HSM.",
     example: "getHSMInfo",
+    successor: Successor::Is("cluster hsm-info"),
     permission: Some(Permission::of::<DescribeHsm>()),
     build: |_| Ok(Box::new(GetHsmInfo)),
 };

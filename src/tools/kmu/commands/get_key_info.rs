@@ -2,7 +2,7 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session, Successor};
 use protocol::key::{DescribeKey, KeyDescription, KeyHandle};
 
 pub(super) static COMMAND: Command = Command {
@@ -12,6 +12,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Get Key Info about shared users/sessions",
     description: "Shows who owns a key and with whom it is shared.",
     example: "getKeyInfo -k 6",
+    successor: Successor::LIST_ONE_KEY,
     permission: Some(Permission::of::<DescribeKey>()),
     build: |args| Ok(Box::new(GetKeyInfo { handle: args.handle(&KEY)? })),
 };

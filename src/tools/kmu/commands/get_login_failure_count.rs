@@ -4,7 +4,7 @@ use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use protocol::user::{ListUsers, UserRow, UserType};
 
 pub(super) static COMMAND: Command = Command {
@@ -16,6 +16,7 @@ pub(super) static COMMAND: Command = Command {
 Shows how many wrong passwords each HSM has counted since the user's last login there. Five wrong passwords lock the
 user on that HSM until a CO changes the password.",
     example: "getLoginFailureCount -u CU -s example_user",
+    successor: Successor::Is("user list"),
     permission: Some(Permission::of::<ListUsers>()),
     build: |args| match UserType::parse(args.word(&USER_TYPE)?) {
         UserType::Unknown => Err(UsageError::Wrong("Invalid user type specified.")),

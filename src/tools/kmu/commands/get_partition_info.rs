@@ -3,7 +3,7 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
 use protocol::device::{DescribePartition, PartitionDescription};
 
@@ -15,6 +15,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Shows each HSM's policies, and its current and maximum numbers of users, keys and sessions.",
     example: "getPartitionInfo",
+    successor: Successor::NO_SINGLE_SERVER,
     permission: Some(Permission::of::<DescribePartition>()),
     build: |_| Ok(Box::new(GetPartitionInfo)),
 };

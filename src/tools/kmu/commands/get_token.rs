@@ -7,7 +7,7 @@ use crate::signing::token_file::{self, WriteTokensError};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, Successor};
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
 use client::tokens::{TokenError, get_tokens};
@@ -16,13 +16,14 @@ use protocol::quorum::{self, Service, Token, TokenInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "getToken",
-    intent: Intent::Read,
+    intent: Intent::Change,
     arguments: &[SERVICE, KEY, FILE],
     summary: "Initiate an MxN service and get Token",
     description: "\
 Gets a token for one use or one change of a key that needs approvals. Each HSM issues its own token; all are written
 to one file, which the approvers sign. A token is valid only in this session, for ten minutes.",
     example: "getToken -s 5 -k 7 -f alice.token",
+    successor: Successor::Is("quorum token-sign generate --service <service> --token <token-file>"),
     permission: Some(Permission::of::<quorum::GetToken>()),
     build: |args| {
         let number = u8::try_from(args.number::<u32>(&SERVICE)?).ok();

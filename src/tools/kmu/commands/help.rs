@@ -4,7 +4,7 @@
 
 use crate::tools::grammar::{Argument, Group, HELP, Need};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, COMMANDS, Command, Intent, Session};
+use crate::tools::kmu::{Action, COMMANDS, Command, Intent, Session, Successor};
 
 pub(in crate::tools::kmu) static COMMAND: Command = Command {
     name: "help",
@@ -13,6 +13,7 @@ pub(in crate::tools::kmu) static COMMAND: Command = Command {
     summary: "Displays this information",
     description: "Lists the commands.",
     example: "help",
+    successor: Successor::Is("help"),
     permission: None,
     build: |_| Ok(Box::new(Help)),
 };

@@ -6,7 +6,7 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{Import, WRAPPING_KEY_FILE, read_key_value};
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::UnwrapKey;
 
@@ -20,6 +20,7 @@ Imports the bytes of a file as a symmetric key, and copies it to all HSMs under 
 the bytes with the wrapping key and then unwraps them; with -wk, this tool encrypts them locally. If the wrapping
 key needs approvals, each step consumes an approved token for service 5 (USE_KEY).",
     example: "imSymKey -f aes256.key -w 6 -t 31 -l imported",
+    successor: Successor::NO_PLAINTEXT_IMPORT,
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |args| {
         Ok(Box::new(ImSymKey {

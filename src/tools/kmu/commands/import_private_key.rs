@@ -5,7 +5,7 @@ use crate::tools::kmu::attest::ATTEST;
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{Import, WRAPPING_KEY_FILE, read_error};
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use key_file::{PrivateKeyFile, UnsupportedKeyError, private_key};
 use protocol::key::{KeyClass, KeyHandle};
 use protocol::wrap::UnwrapKey;
@@ -21,6 +21,7 @@ with the wrapping key and then unwraps it; with -wk, this tool encrypts it local
 approvals, each step consumes an approved token for service 5 (USE_KEY). RSA keys must have 2048 to 4096 bits and an
 odd public exponent of at least 65537. EC keys must be on P-224, P-256, P-384, P-521 or secp256k1.",
     example: "importPrivateKey -f rsa2048.key -l rsa2048-imported -w 6",
+    successor: Successor::NO_PLAINTEXT_IMPORT,
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |args| {
         Ok(Box::new(ImportPrivateKey {

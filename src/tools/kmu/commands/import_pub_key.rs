@@ -5,7 +5,7 @@ use crate::tools::kmu::create::KeyReport;
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use client::dispatch::logged_in_first;
 use key_file::{UnsupportedKeyError, public_key};
@@ -19,6 +19,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Imports a public key from a PEM file, and copies it to all HSMs under the same handle. Every CU can use it.",
     example: "importPubKey -l importedPublicKey -f public.pem",
+    successor: Successor::Is("key import pem --path <key-file> --label <label> --key-type-class <class>"),
     permission: Some(Permission::of::<CreatePublicKey>()),
     build: |args| Ok(Box::new(ImportPubKey { file: args.text(&FILE)?, template: Template::parse(args)? })),
 };

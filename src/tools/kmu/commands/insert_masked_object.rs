@@ -10,7 +10,7 @@ use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::create::{Conditions, KeyReport, create};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use crate::tools::outcome::{Effect, Origin};
 use client::dispatch::logged_in_first;
 use client::keys::Placement;
@@ -31,6 +31,7 @@ Inserts a masked key from this clone family as a separate key with a new handle.
 permission that has since been withdrawn from its original or from an earlier insertion, and no share of a deleted or
 missing user.",
     example: "insertMaskedObject -f maskedObj",
+    successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertKey>()),
     build: |args| {
         let minimum = MinimumOptions::parse(args)?;

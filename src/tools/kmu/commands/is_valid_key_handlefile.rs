@@ -6,7 +6,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use protocol::Refusal;
 use protocol::attribute::ReadAttributes;
 use protocol::key::KeyClass;
@@ -20,6 +20,7 @@ pub(super) static COMMAND: Command = Command {
 Shows whether a private key file contains a real key, or the handle of a key that you own or that is shared with
 you.",
     example: "IsValidKeyHandlefile -f caviumKey.pem",
+    successor: Successor::Gone("key reference files cannot be inspected; `key generate-file` creates them"),
     permission: Some(Permission::of::<ReadAttributes>()),
     build: |args| Ok(Box::new(IsValidKeyHandlefile { file: args.text(&FILE)? })),
 };

@@ -1,7 +1,7 @@
 //! The `listAttributes` command of `key_mgmt_util` (KMU), which shows the names and numbers of key attributes.
 
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::attribute::Attribute;
 
 pub(super) static COMMAND: Command = Command {
@@ -11,6 +11,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "List all attributes for getAttributes",
     description: "Shows the numbers of the attributes, for getAttribute. No HSM is contacted.",
     example: "listAttributes",
+    successor: Successor::Gone("`key list --verbose` shows attributes by name"),
     permission: None,
     build: |_| Ok(Box::new(ListAttributes)),
 };

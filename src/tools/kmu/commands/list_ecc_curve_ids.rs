@@ -2,7 +2,7 @@
 
 use crate::tools::kmu::curves::CURVES;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 
 pub(super) static COMMAND: Command = Command {
     name: "listECCCurveIds",
@@ -13,6 +13,7 @@ pub(super) static COMMAND: Command = Command {
 Shows the curve IDs for genECCKeyPair. In FIPS mode, only curves 2, 14, 15 and 16 are supported. No HSM is
 contacted.",
     example: "listECCCurveIds",
+    successor: Successor::Gone("curves are selected by name; see `key generate-asymmetric-pair ec --help`"),
     permission: None,
     build: |_| Ok(Box::new(ListEccCurveIds)),
 };

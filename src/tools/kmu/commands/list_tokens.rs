@@ -7,7 +7,7 @@ use crate::tools::grammar::Permission;
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
 use protocol::quorum::{self, TokenRow};
 
@@ -18,6 +18,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "List all Tokens in the current partition",
     description: "Lists the tokens of each HSM, how long they are valid, and who has approved them.",
     example: "listTokens",
+    successor: Successor::Is("quorum token-sign list"),
     permission: Some(Permission::of::<quorum::ListTokens>()),
     build: |_| Ok(Box::new(ListTokens)),
 };

@@ -2,7 +2,7 @@
 
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
 use protocol::user::{self, UserRow};
 
@@ -13,6 +13,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Lists all users of a partition",
     description: "Shows the users of the first HSM that responds.",
     example: "listUsers",
+    successor: Successor::Is("user list"),
     permission: Some(Permission::of::<user::ListUsers>()),
     build: |_| Ok(Box::new(ListUsers)),
 };

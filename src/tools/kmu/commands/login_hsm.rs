@@ -6,7 +6,7 @@ use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs, Permission, Usag
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::{ServerResults, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Effect;
 use crate::tools::passwords::shown_variable;
 use crate::ui::{Input, ask_password};
@@ -26,6 +26,7 @@ pub(super) static COMMAND: Command = Command {
 Logs in to every HSM of the cluster. Five wrong passwords lock the user on the HSM that received them, until a
 CO runs changePswd in cloudhsm_mgmt_util, or the owner of the HSM runs hsmd unlock, which keeps the password.",
     example: "loginHSM -u CU -s example_user -hpswd",
+    successor: Successor::Is("login --username <user-name> --role <role>"),
     permission: Some(Permission::of::<Login>()),
     build: |args| Ok(Box::new(LoginHsm::parse(args)?)),
 };

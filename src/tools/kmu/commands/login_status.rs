@@ -2,7 +2,7 @@
 
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::user::UserType;
 
 pub(super) static COMMAND: Command = Command {
@@ -12,6 +12,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Gets the Login Information",
     description: "Shows the type of the user who is logged in on at least one HSM. No HSM is contacted.",
     example: "loginStatus",
+    successor: Successor::Gone("with several clusters, the prompt shows the logged-in user"),
     permission: None,
     build: |_| Ok(Box::new(LoginStatus)),
 };

@@ -3,7 +3,7 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::{any_success, states};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session};
+use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use client::login::log_out;
 use protocol::session::Logout;
 
@@ -14,6 +14,7 @@ pub(super) static COMMAND: Command = Command {
     summary: "Logout from the HSM",
     description: "Logs out of every HSM of the cluster.",
     example: "logoutHSM",
+    successor: Successor::Is("logout"),
     permission: Some(Permission::of::<Logout>()),
     build: |_| Ok(Box::new(LogoutHsm)),
 };

@@ -5,7 +5,7 @@
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, create};
+use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, Successor, create};
 use crate::ui::{Input, InputKind};
 use client::keys::copy_to_others;
 use protocol::attribute::{self, Attribute, Value};
@@ -19,6 +19,9 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Converts a session key to a token key, and copies it to every HSM of the cluster under the same handle.",
     example: "setAttribute -o 6 -a 1",
+    successor: Successor::Is(
+        "key set-attribute --filter key-reference=<handle> --name <name> --value <value>",
+    ),
     permission: Some(Permission::of::<attribute::SetAttribute>()),
     build: |args| Ok(Box::new(SetAttribute { handle: args.handle(&KEY)?, number: args.number(&ATTRIBUTE)? })),
 };

@@ -5,7 +5,7 @@ use crate::tools::kmu::session::{first, states};
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
 use crate::tools::kmu::transport::{check_no_private_key, check_writable, keep_input};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::Content;
 use key_file::write;
 use protocol::key::{self, KeyHandle, SignMechanism};
@@ -19,6 +19,7 @@ pub(super) static COMMAND: Command = Command {
 Signs a file with a private key that you own or that is shared with you. If the key needs approvals, this consumes
 an approved token for service 5 (USE_KEY) on each HSM.",
     example: "sign -f messageFile -k 7 -m 1 -out signedFile",
+    successor: Successor::Is("crypto sign <mechanism> --key-filter key-reference=<handle> --data-path <message file>"),
     permission: Some(Permission::of::<key::Sign>()),
     build: |args| {
         Ok(Box::new(Sign {

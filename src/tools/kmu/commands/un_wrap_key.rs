@@ -8,7 +8,7 @@ use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{nodes_with, read_error};
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use files::read;
 use protocol::flags::Flags;
@@ -31,6 +31,7 @@ file's header describes the key; with -noheader, -l, -kc and -kt are required. T
 from -m_value and -u, not from the wrapped key. If the wrapping key needs approvals, this consumes an approved token
 for service 5 (USE_KEY).",
     example: "unWrapKey -f key.wrapped -w 6 -m 4",
+    successor: Successor::Is("key unwrap <mechanism> --filter key-reference=<handle> --data-path <key-file>"),
     permission: Some(Permission::of::<UnwrapKey>()),
     build: |args| {
         let options = WrapOptions::parse(args)?;

@@ -5,7 +5,7 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::read_error;
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::read;
 use protocol::Refusal;
 use protocol::key::{KeyHandle, SignMechanism, Verify as Operation};
@@ -17,6 +17,9 @@ pub(super) static COMMAND: Command = Command {
     summary: "Verifies a signature",
     description: "Verifies a file's signature with any user's public key.",
     example: "verify -f messageFile -s signedFile -k 6 -m 1",
+    successor: Successor::Is(
+        "crypto verify <mechanism> --key-filter key-reference=<handle> --data-path <message-file>",
+    ),
     permission: Some(Permission::of::<Operation>()),
     build: |args| {
         Ok(Box::new(Verify {

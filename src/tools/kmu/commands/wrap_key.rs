@@ -8,7 +8,7 @@ use crate::tools::kmu::transport::{
     nodes_with, quiet_step, write_output,
 };
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::Content;
 use protocol::attribute::Attributes;
 use protocol::flags::Flags;
@@ -28,6 +28,9 @@ header records what unWrapKey needs: the mechanism, class, type, label, ID and a
 sharing and M value, so an unwrapped copy needs no approvals. If the key has an M value, this consumes an approved
 token for service 6 (MANAGE_KEY). If the wrapping key has one, it consumes a token for service 5 or 6.",
     example: "wrapKey -k 7 -w 6 -out key.wrapped -m 4",
+    successor: Successor::Is(
+            "key wrap <mechanism> --payload-filter key-reference=<handle> --wrapping-filter key-reference=<handle>",
+        ),
     permission: Some(Permission::of::<Operation>()),
     build: |args| {
         Ok(Box::new(WrapKey {

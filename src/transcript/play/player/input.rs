@@ -75,14 +75,13 @@ impl<S: Stage> Player<S> {
     /// Consumes the lines up to the next occurrence of this prompt, and returns the input there, or `None` if the
     /// prompt does not occur. Returns `Input::Ended` if the run must stop.
     fn read_input(&mut self, prompt: &str, wanted: LineKind) -> Option<Input<String>> {
-        let is_command_prompt = matches!(wanted, LineKind::Command(_));
         loop {
             if self.stage.is_cancelled() {
                 return Some(Input::Ended);
             }
             let (at, typed) = self.find(prompt, wanted)?;
             self.consume(at, Timing::InSession);
-            if self.has_ended_early() || (is_command_prompt && self.has_diverged()) {
+            if self.has_ended_early() {
                 return Some(Input::Ended);
             }
             self.record_typed_line(at, prompt, &typed);
@@ -258,7 +257,7 @@ impl<S: Stage> Player<S> {
                 Protection::assume_directories(!expects_failure);
             }
             if self.pause_line == Some(self.next) {
-                self.evaluation.stopped_at = self.pause_line;
+                self.is_paused = true;
                 return Input::Ended;
             }
             self.shows_repeated_login = self.shows("Logged in again as ");

@@ -10,7 +10,6 @@
 
 mod input;
 mod lookalikes;
-mod unanswered;
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -18,8 +17,7 @@ use std::rc::Rc;
 
 use protocol::Secret;
 
-use crate::runner::{Decision, Hazard, Impact, SessionOptions};
-use crate::tools::Step;
+use crate::runner::SessionOptions;
 use crate::tools::cmu::{self, Caution, OnRefusal};
 use crate::tools::outcome::Outcome;
 use crate::transcript::banner::is_goodbye;
@@ -63,6 +61,8 @@ pub struct Player<S> {
     pub(crate) evaluation: Evaluation,
     /// The line number of the command before which the run is to end, so that a person can take over.
     pub(super) pause_line: Option<usize>,
+    /// Whether the run has reached that command.
+    pub(super) is_paused: bool,
     journal: Journal,
     /// The environment that runs the directives.
     pub stage: S,
@@ -123,6 +123,7 @@ impl<S: Stage> Player<S> {
             options: SessionOptions::default(),
             evaluation: Evaluation::new(&parsed_lines, form, strictness),
             pause_line: None,
+            is_paused: false,
             parsed_lines,
             journal: Journal::default(),
             stage,
@@ -151,13 +152,6 @@ impl<S: Stage> Player<S> {
     pub fn read_comments(&mut self) {
         self.journal.log().current = None;
         while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
-            if self.kind(self.next) == LineKind::Directive {
-                // If `#! file` stands above this directive, its output must be compared before the directive may run.
-                self.journal.log().close(String::new(), 0);
-            }
-            if self.stops_before_directive(self.next) {
-                break;
-            }
             let Some(line) = self.lines.get(self.next) else { break };
             self.next += 1;
             self.journal.comment(self.next, line, &mut self.stage);
@@ -213,59 +207,14 @@ impl<S: Stage> Player<S> {
         self.exhausted_at.is_some() && !self.rest().iter().any(|line| is_goodbye(line))
     }
 
-    /// Returns whether the run has reached the command of `pause_line`.
-    pub(super) fn is_paused(&self) -> bool {
-        self.pause_line.is_some() && self.evaluation.stopped_at == self.pause_line
-    }
-
     /// Returns whether the file is a page that does not show the goodbye in this turn.
     pub(super) fn omits_goodbye(&self) -> bool {
         self.form.may_omit_banner() && !self.rest().iter().any(|line| is_goodbye(line))
     }
 
-    /// Returns whether the stop rule or an error, such as a failed directive, has ended the run.
+    /// Returns whether the pause or an error, such as a failed directive, has ended the run.
     fn has_ended_early(&self) -> bool {
-        self.evaluation.stopped_at.is_some() || self.journal.log().has_error()
-    }
-
-    /// Returns whether the run has stopped, or stops now, because the last command did not go as the file says.
-    pub(super) fn has_diverged(&mut self) -> bool {
-        self.evaluation.stops(&self.journal.log())
-    }
-
-    /// Returns whether the line at this index is a directive that would change the cluster, although the run must stop.
-    fn stops_before_directive(&mut self, at: usize) -> bool {
-        let guard = self.journal.log().guard.clone();
-        if self.kind(at) != LineKind::Directive || !guard.policy().is_protective() {
-            return false;
-        }
-        // A directive may stand at a prompt such as `Retry/Ignore/Abort?`, where only earlier commands have a result.
-        if self.journal.log().running.is_some() {
-            if guard.foresee(Hazard::Failure, Step::Delete) != Decision::Run
-                && self.is_deletion(at)
-                && self.will_fail_unexpectedly_below(at)
-            {
-                self.evaluation.stop_at(at + 1, FindingKind::DeletionAtUnansweredPrompt);
-            }
-            return self.evaluation.stopped_at.is_some();
-        }
-        // If the last command's expected output follows, it is too early to tell whether that command went well.
-        // If the session has run no command yet, that output is the tool's banner, which is no reason to stop.
-        let follows_command = self.journal.log().current.is_some();
-        if follows_command && self.stands_above_output(at, self.end) {
-            if self.is_deletion(at) {
-                self.evaluation.stop_at(at + 1, FindingKind::DeletionAboveOutput);
-            }
-            return self.evaluation.stopped_at.is_some();
-        }
-
-        let impact = self.parsed_lines.get(at).and_then(ParsedLine::directive).map(|it| it.impact);
-        let may_do_harm = matches!(impact, Some(Impact::Breaks | Impact::Prepares | Impact::Deletes));
-        may_do_harm && self.has_diverged()
-    }
-
-    fn is_deletion(&self, at: usize) -> bool {
-        matches!(self.parsed_lines.get(at..), Some([step, below @ ..]) if step.deletes(below))
+        self.is_paused || self.journal.log().has_error()
     }
 
     /// Consumes the rest of a turn. In a transcript, text below the goodbye is the author's, so it is kept and not
@@ -291,9 +240,17 @@ impl<S: Stage> Player<S> {
         self.consume(self.end, Timing::AfterLastCommand);
     }
 
+    /// Consumes the rest of a turn after a failed login has ended the run. Only the output of that login is compared.
+    pub(super) fn finish_turn_after_failed_login(&mut self) {
+        if self.journal.has_printed() {
+            self.consume(self.next + self.before_next_command().count(), Timing::AfterLastCommand);
+        }
+        self.abandon_turn();
+    }
+
     /// Reports the turn's remaining commands and directives as not played. Their expected output stays unchanged, since
     /// there is nothing to compare it with.
-    pub(super) fn abandon_turn(&mut self) {
+    fn abandon_turn(&mut self) {
         drop(self.journal.take_printed());
         for at in self.next..self.end {
             if matches!(self.kind(at), LineKind::Command(_) | LineKind::Directive) {
@@ -395,7 +352,7 @@ impl<S: Stage> Player<S> {
         };
         if is_command {
             let line = line.trim().to_owned();
-            self.journal.log().note_unplayed(UnplayedLine {
+            self.journal.log().unplayed.push(UnplayedLine {
                 number: at + 1,
                 reason: UnplayedReason::NoPrompt,
                 line,
@@ -419,12 +376,11 @@ impl<S: Stage> Player<S> {
 
     /// Runs a directive, or records that a line of input was not played.
     fn consume_step(&mut self, timing: Timing) {
-        let may_run = timing == Timing::InSession && !self.stops_before_directive(self.next);
         let Some(step @ ParsedLine { text: line, kind, .. }) = self.parsed_lines.get(self.next) else {
             return;
         };
         self.next += 1;
-        if *kind == LineKind::Directive && (may_run || step.compares_file()) {
+        if *kind == LineKind::Directive && (timing == Timing::InSession || step.compares_file()) {
             return self.journal.comment(self.next, line, &mut self.stage);
         }
         let mut log = self.journal.log();

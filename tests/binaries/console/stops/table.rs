@@ -9,8 +9,7 @@ use std::collections::HashSet;
 use testutils::cluster::PASSWORD;
 use testutils::process::Exited;
 
-use super::Named;
-use crate::check::page::fenced;
+use super::{CONSOLE as COMMAND, Kept};
 use crate::hints::followed_hints::between;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,11 +18,6 @@ enum Way {
     File,
     Options,
     KeyToolFile,
-    Record,
-    UpdateScript,
-    UpdateTranscript,
-    UpdatePage,
-    CheckPage,
 }
 
 /// What goes wrong above the deletion.
@@ -38,7 +32,6 @@ enum Step {
     MissingFileAtTop,
     BelowQuit,
     LongLine,
-    NoStart,
 }
 
 /// Where the deletion stands.
@@ -77,33 +70,12 @@ enum Run {
     Control,
 }
 
-/// A program's name, and its prompt.
-type Tool = (&'static str, &'static str);
-
-const CONSOLE: Tool = ("cloudhsm_mgmt_util", "aws-cloudhsm>");
-const KEYS: Tool = ("key_mgmt_util", "Command: ");
-const CLI: Tool = ("cloudhsm-cli", "aws-cloudhsm > ");
+const CONSOLE: &str = "cloudhsm_mgmt_util";
+const KEYS: &str = "key_mgmt_util";
+const CLI: &str = "cloudhsm-cli";
 
 const CO_LOGIN: &str = "loginHSM CO admin -env PW";
 const CU_LOGIN: &str = "loginHSM -u CU -s alice -env PW";
-const CONFIRMATION: &str = "Do you want to continue(y/n)?";
-
-/// Combinations of three or more values that have deleted something, and that pairs alone might miss.
-const KNOWN_LOSSES: [(Way, Step, Place, Deletion); 13] = [
-    (Way::UpdatePage, Step::NoStart, Place::InLaterFile, Deletion::DeleteKey),
-    (Way::UpdateScript, Step::Unconfirmed, Place::Last, Deletion::LacksKey),
-    (Way::File, Step::RefusedByOneServer, Place::Last, Deletion::LacksKey),
-    (Way::Options, Step::Unconfirmed, Place::AboveBlankLine, Deletion::Setup),
-    (Way::File, Step::MissingPassword, Place::Last, Deletion::LacksUser),
-    (Way::File, Step::MissingPassword, Place::AboveSession, Deletion::LacksKey),
-    (Way::Record, Step::MissingFile, Place::Last, Deletion::DeleteKey),
-    (Way::Record, Step::NoStart, Place::InNextSession, Deletion::DeleteKey),
-    (Way::UpdateTranscript, Step::MissingFileAtTop, Place::AboveCommand, Deletion::LacksKey),
-    (Way::CheckPage, Step::MissingFileAtTop, Place::AboveCommand, Deletion::LacksKey),
-    (Way::File, Step::BelowQuit, Place::InNextSession, Deletion::DeleteKey),
-    (Way::UpdatePage, Step::FailureBeforePrompt, Place::Last, Deletion::DeleteUser),
-    (Way::UpdateScript, Step::LongLine, Place::Last, Deletion::DeleteUser),
-];
 
 #[test]
 fn a_deletion_runs_only_if_the_step_above_it_succeeds() {
@@ -126,12 +98,10 @@ fn a_deletion_runs_only_if_the_step_above_it_succeeds() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Returns the known losses, and then enough cases to cover every pair of values that some valid case has.
+/// Returns enough cases to cover every pair of values that some valid case has.
 fn pairwise_cases() -> Vec<Case> {
-    let mut cases: Vec<Case> = KNOWN_LOSSES
-        .map(|(way, step, place, deletion)| Case(way, step, place, deletion, LineEnd::Unix))
-        .into();
-    let mut covered: HashSet<_> = cases.iter().flat_map(|case| case.pairs()).collect();
+    let mut cases = Vec::new();
+    let mut covered = HashSet::new();
     let mut candidates = valid_cases();
 
     // The cases that cover the most new pairs come first. No case has more than ten pairs.
@@ -151,17 +121,13 @@ fn valid_cases() -> Vec<Case> {
     use Deletion::{CliUserDelete, DeleteKey, DeleteUser, LacksKey, LacksUser, Setup};
     use Place::{AboveBlankLine, AboveCommand, AboveSession, InLaterFile, InNextSession, Last};
     use Step::{BelowQuit, FailedExport, FailureBeforePrompt, LongLine, MissingFile, MissingFileAtTop};
-    use Step::{MissingPassword, NoStart, RefusedByOneServer, Unconfirmed};
-    use Way::{CheckPage, File, KeyToolFile, Options, Pipe, Record};
-    use Way::{UpdatePage, UpdateScript, UpdateTranscript};
+    use Step::{MissingPassword, RefusedByOneServer, Unconfirmed};
+    use Way::{File, KeyToolFile, Options, Pipe};
 
     let mut cases = Vec::new();
-    for way in
-        [Pipe, File, Options, KeyToolFile, Record, UpdateScript, UpdateTranscript, UpdatePage, CheckPage]
-    {
+    for way in [Pipe, File, Options, KeyToolFile] {
         let commands = [FailedExport, Unconfirmed, RefusedByOneServer, MissingPassword, FailureBeforePrompt];
-        for step in commands.into_iter().chain([MissingFile, MissingFileAtTop, BelowQuit, LongLine, NoStart])
-        {
+        for step in commands.into_iter().chain([MissingFile, MissingFileAtTop, BelowQuit, LongLine]) {
             for place in [Last, AboveBlankLine, AboveCommand, AboveSession, InNextSession, InLaterFile] {
                 for deletion in [DeleteKey, DeleteUser, CliUserDelete, LacksKey, LacksUser, Setup] {
                     cases.extend(
@@ -175,34 +141,17 @@ fn valid_cases() -> Vec<Case> {
     cases
 }
 
-impl Way {
-    fn is_page(self) -> bool {
-        matches!(self, Self::UpdatePage | Self::CheckPage)
-    }
-
-    fn has_prompts(self) -> bool {
-        self.is_page() || self == Self::UpdateTranscript
-    }
-
-    fn records(self) -> bool {
-        matches!(self, Self::Record | Self::UpdateScript)
-    }
-}
-
 impl Case {
     fn is_valid(self) -> bool {
-        let Self(way, step, place, _, line_end) = self;
-        let takes_one_file = matches!(way, Way::Pipe | Way::Options | Way::KeyToolFile | Way::Record);
-        // On this cluster, `check` supplies the answers that a page omits. After `quit`, it starts the tool again.
-        let is_no_failure =
-            way.is_page() && matches!(step, Step::Unconfirmed | Step::MissingPassword | Step::BelowQuit);
-        // A file must have a command.
-        let lacks_command =
-            step == Step::MissingFileAtTop && matches!(place, Place::Last | Place::InLaterFile);
+        let Self(way, step, place, deletion, line_end) = self;
+        let leaves_prompt_open =
+            matches!(step, Step::Unconfirmed | Step::RefusedByOneServer | Step::MissingPassword);
+        let is_directive = matches!(deletion, Deletion::LacksKey | Deletion::LacksUser | Deletion::Setup);
+        // A directive at a prompt runs before the command has failed.
+        let is_at_prompt = leaves_prompt_open && is_directive && !matches!(place, Place::InNextSession);
 
-        !(is_no_failure
-            || lacks_command
-            || (takes_one_file && place == Place::InLaterFile)
+        !(is_at_prompt
+            || (way != Way::File && place == Place::InLaterFile)
             || (way == Way::Options && line_end == LineEnd::Windows))
     }
 
@@ -218,44 +167,38 @@ impl Case {
         let files = if place == Place::InLaterFile { "first later" } else { "first" };
 
         match way {
-            Way::Pipe => "cloudhsm_mgmt_util $CONFIG < first".to_owned(),
-            Way::File => format!("cloudhsm_mgmt_util $CONFIG -f {}", files.replace(' ', " -f ")),
+            Way::Pipe => format!("{COMMAND} < first"),
+            Way::File => format!("{COMMAND} -f {}", files.replace(' ', " -f ")),
             Way::Options => {
-                r#"while IFS= read -r line; do set -- "$@" -c "$line"; done < first; cloudhsm_mgmt_util $CONFIG "$@""#
-                    .to_owned()
+                format!(r#"while IFS= read -r line; do set -- "$@" -c "$line"; done < first; {COMMAND} "$@""#)
             }
-            Way::KeyToolFile => "key_mgmt_util $CONFIG scriptfile first".to_owned(),
-            Way::Record => "cloudhsm_mgmt_util record --config $CONFIG first".to_owned(),
-            Way::UpdateScript | Way::UpdateTranscript | Way::UpdatePage => {
-                format!("cloudhsm_mgmt_util check --config $CONFIG --update {files}")
-            }
-            Way::CheckPage => format!("cloudhsm_mgmt_util check --config $CONFIG {files}"),
+            Way::KeyToolFile => "key_mgmt_util --dev-dir cluster scriptfile first".to_owned(),
         }
     }
 }
 
 /// The cluster that all cases share. The deletions are aimed at the user bob, and at `key`.
 struct Table {
-    named: Named,
+    kept: Kept,
     key: String,
 }
 
 impl Table {
     fn new() -> Self {
-        let named = Named::new();
-        named.write("empty", "");
-        named.create_user("half");
-        named.run("hsmd fault server 0 lacks CU half").with_code(0);
-        Self { named, key: "6".to_owned() }
+        let kept = Kept::new();
+        kept.write("empty", "");
+        kept.create_user("half");
+        kept.play("#! server 0 lacks CU half\nlistUsers\n").with_code(0);
+        Self { kept, key: "6".to_owned() }
     }
 
     fn run(&self, case: Case, run: Run) -> Exited {
-        let Case(way, step, place, deletion, line_end) = case;
-        let mut file = File::new(way);
+        let Case(_, step, place, deletion, line_end) = case;
+        let mut file = File::default();
         file.add_step(step, run, &self.key);
         if place == Place::InLaterFile {
-            self.named.write("first", &file.text(line_end));
-            file = File::new(way);
+            self.kept.write("first", &file.text(line_end));
+            file = File::default();
         }
 
         if place == Place::InNextSession {
@@ -263,9 +206,8 @@ impl Table {
         }
         file.add_deletion(deletion, &self.key);
         match place {
-            // `check` and `record` do not play a directive that no command follows, so the control needs one.
-            Place::Last if run == Run::Failing => {}
-            Place::Last | Place::AboveCommand | Place::InNextSession | Place::InLaterFile => {
+            Place::Last => {}
+            Place::AboveCommand | Place::InNextSession | Place::InLaterFile => {
                 file.list_users();
             }
             Place::AboveBlankLine => {
@@ -277,34 +219,29 @@ impl Table {
                 file.command(KEYS, CU_LOGIN);
             }
         }
-        self.named.write(if place == Place::InLaterFile { "later" } else { "first" }, &file.text(line_end));
+        self.kept.write(if place == Place::InLaterFile { "later" } else { "first" }, &file.text(line_end));
 
-        if step != Step::NoStart || run == Run::Control {
-            return self.named.run(&case.command());
-        }
-        self.named.run("hsmd fault server 1 is down").with_code(0);
-        let ended = self.named.run(&case.command());
-        self.named.run("hsmd fault server 1 is back").with_code(0);
-        ended
+        self.kept.run(&case.command())
     }
 
     /// Replaces the key or the user that a deletion is aimed at, if an HSM has lost it. Returns whether that was so.
     fn restore(&mut self, deletion: Deletion) -> bool {
         match deletion {
-            Deletion::DeleteKey | Deletion::LacksKey | Deletion::Setup if !self.named.has_key(&self.key) => {
-                let generate =
-                    format!("key_mgmt_util $CONFIG singlecmd {CU_LOGIN} genSymKey -t 31 -s 32 -l k");
-                let generated = self.named.run(&generate).with_code(0).stdout;
+            Deletion::DeleteKey | Deletion::LacksKey | Deletion::Setup if !self.kept.has_key(&self.key) => {
+                let generate = format!(
+                    "key_mgmt_util --dev-dir cluster singlecmd {CU_LOGIN} genSymKey -t 31 -s 32 -l k"
+                );
+                let generated = self.kept.run(&generate).with_code(0).stdout;
                 between(&generated, "Key Handle: ", "\n").clone_into(&mut self.key);
                 true
             }
             Deletion::DeleteUser | Deletion::CliUserDelete | Deletion::LacksUser
-                if !self.named.has_user("bob") =>
+                if !self.kept.has_user("bob") =>
             {
-                self.named.0.play(&format!(
+                self.kept.play(&format!(
                     "loginHSM CO admin {PASSWORD}\ndeleteUser CU bob\nI\ncreateUser CU bob {PASSWORD}\ny\n"
                 ));
-                assert!(self.named.has_user("bob"));
+                assert!(self.kept.has_user("bob"));
                 true
             }
             _ => false,
@@ -312,19 +249,15 @@ impl Table {
     }
 }
 
-/// A script, or a transcript or a page without output.
+/// A script.
+#[derive(Default)]
 struct File {
-    way: Way,
     lines: Vec<String>,
     /// The tool of the current session.
-    tool: Option<Tool>,
+    tool: Option<&'static str>,
 }
 
 impl File {
-    fn new(way: Way) -> Self {
-        Self { way, lines: Vec::new(), tool: None }
-    }
-
     fn add_step(&mut self, step: Step, run: Run, key: &str) {
         let pick = |failing, control| if run == Run::Failing { failing } else { control };
         if !matches!(step, Step::FailedExport | Step::MissingFileAtTop) {
@@ -342,14 +275,11 @@ impl File {
             (Step::Unconfirmed, Run::Failing) => self.command(CONSOLE, "createUser CU zed -env PW"),
             (Step::Unconfirmed | Step::RefusedByOneServer, _) => {
                 self.command(CONSOLE, pick("createUser CU half -env PW", "changePswd CU alice -env PW"));
-                self.answer(CONFIRMATION, "y");
+                self.line("y");
             }
             (Step::MissingPassword, Run::Failing) => self.command(CONSOLE, "createUser CU zed -hpswd"),
             (Step::FailureBeforePrompt, Run::Failing) => {
                 self.command(CONSOLE, "createUser CU zed -hpswd surplus");
-                if self.way.is_page() {
-                    self.answer("Enter password:", "");
-                }
             }
             (Step::BelowQuit, _) => {
                 self.command(CONSOLE, "quit");
@@ -362,8 +292,7 @@ impl File {
             (Step::LongLine, Run::Failing) => {
                 self.command(CONSOLE, &format!("getKeyInfo {}", "x".repeat(65_536)));
             }
-            (Step::MissingPassword | Step::FailureBeforePrompt | Step::LongLine, Run::Control)
-            | (Step::NoStart, _) => {}
+            (Step::MissingPassword | Step::FailureBeforePrompt | Step::LongLine, Run::Control) => {}
         }
     }
 
@@ -378,10 +307,7 @@ impl File {
                 self.command(CONSOLE, "deleteUser CU bob");
             }
             Deletion::CliUserDelete => {
-                // A recording must contain no password, and takes it from `CLOUDHSM_PIN`.
-                let password =
-                    if self.way.records() { String::new() } else { format!(" --password {PASSWORD}") };
-                self.command(CLI, &format!("login --username admin --role admin{password}"));
+                self.command(CLI, &format!("login --username admin --role admin --password {PASSWORD}"));
                 self.command(CLI, "user delete --username bob --role crypto-user");
             }
             Deletion::LacksKey => self.line(&format!("#! server all lacks key {key}")),
@@ -400,20 +326,16 @@ impl File {
     }
 
     /// Adds a command, below the start of its tool if that is needed.
-    fn command(&mut self, tool: Tool, command: &str) {
+    fn command(&mut self, tool: &'static str, command: &str) {
         if self.tool != Some(tool) {
             self.start(tool);
         }
-        self.answer(tool.1, command);
+        self.line(command);
     }
 
-    fn start(&mut self, tool: Tool) {
-        self.line(&format!("#! tool {}", tool.0));
+    fn start(&mut self, tool: &'static str) {
+        self.line(&format!("#! tool {tool}"));
         self.tool = Some(tool);
-    }
-
-    fn answer(&mut self, prompt: &str, typed: &str) {
-        self.line(&format!("{}{typed}", if self.way.has_prompts() { prompt } else { "" }));
     }
 
     fn line(&mut self, line: &str) {
@@ -421,8 +343,11 @@ impl File {
     }
 
     fn text(&self, line_end: LineEnd) -> String {
-        let lines = self.lines.join("\n");
-        let text = if self.way.is_page() { fenced(&lines) } else { lines + "\n" };
+        let text = self.lines.join(
+            "
+",
+        ) + "
+";
         if line_end == LineEnd::Windows { text.replace('\n', "\r\n") } else { text }
     }
 }

@@ -1,0 +1,128 @@
+//! Finds the lines of a transcript, a page or a script that must not run on a cluster. A file with such a line runs
+//! nothing.
+//!
+//! On a lasting cluster, `check` and `record` only read. The runner's guard enforces that while the file runs. This
+//! module refuses the file beforehand, by the intent that each of its commands declares.
+
+use protocol::Refusal;
+
+use super::compare::failure_words::shows_failure;
+use super::finding::{Finding, FindingKind};
+use super::line::{LineKind, is_help};
+use super::parsed::{ParsedLine, Source};
+use super::read::turns::sections;
+use crate::hsms::ClusterKind;
+use crate::runner::{Action, Directive, Impact, Needs};
+use crate::tools::cli::CliError;
+use crate::tools::{Intent, Step, Tool};
+
+/// Returns the first line of each kind that a transcript or a page must not have on this cluster.
+pub(super) fn in_runbook(lines: &[ParsedLine], cluster: ClusterKind) -> Vec<Finding> {
+    let mut errors = Vec::from_iter(first_standard_stream(lines));
+    errors.extend(first_forbidden_directive(lines, cluster));
+    if cluster.is_lasting() {
+        let commands = Vec::from_iter(commands(lines));
+        let change = commands.iter().find(|it| is_change(it.tool, &it.typed));
+        errors.extend(change.map(|it| FindingKind::ChangesLastingCluster.at(it.number)));
+        let login = commands.iter().find(|it| it.shows_failed_login());
+        errors.extend(login.map(|it| FindingKind::ShowsFailedLogin.at(it.number)));
+    }
+    errors
+}
+
+/// Fails if a script has a line that cannot be recorded on this cluster.
+pub(crate) fn refuse_script(script: &str, cluster: ClusterKind) -> Result<(), Finding> {
+    let lines = ParsedLine::of_lines(script.lines());
+    let change = || first_change_in_script(script).filter(|_| cluster.is_lasting());
+    first_forbidden_directive(&lines, cluster)
+        .or_else(|| first_standard_stream(&lines))
+        .or_else(change)
+        .map_or(Ok(()), Err)
+}
+
+/// A command of a transcript or a page.
+struct Command<'l> {
+    number: usize,
+    tool: Tool,
+    /// What is typed, with the lines that continue it.
+    typed: String,
+    /// Whether the command first logs in by variables such as `CLOUDHSM_PIN`.
+    has_variables: bool,
+    /// All lines below the command's first.
+    below: &'l [ParsedLine],
+}
+
+fn commands(lines: &[ParsedLine]) -> impl Iterator<Item = Command<'_>> {
+    (1..).zip(lines).filter_map(|(number, parsed)| {
+        let below = lines.get(number..)?;
+        let (tool, typed) = parsed.whole_command(below)?;
+        Some(Command { number, tool, typed, has_variables: !parsed.variables.is_empty(), below })
+    })
+}
+
+impl Command<'_> {
+    fn shows_failed_login(&self) -> bool {
+        let own = self
+            .below
+            .iter()
+            .take_while(|it| !matches!(it.kind, LineKind::Command(_)) && !it.compares_file());
+        let output: String =
+            own.filter(|it| it.kind == LineKind::Output).flat_map(|it| [&it.text, "\n"]).collect();
+        if self.tool.intent(&self.typed) == Some(Intent::LogIn) && !is_help(self.tool, &self.typed) {
+            return shows_failure(&output, &self.typed);
+        }
+        // Such a command may fail for many reasons, and a page has only its text to show which.
+        self.has_variables && output.contains(&CliError::from(Refusal::LoginFailure).to_string())
+    }
+}
+
+fn first_change_in_script(script: &str) -> Option<Finding> {
+    let lines = Vec::from_iter(files::lines(script));
+    sections(&lines).iter().find_map(|section| {
+        let (tool, _) = section.target;
+        let (index, _) = tool.whole_lines(&section.body()).find(|(_, line)| is_change(tool, line))?;
+        Some(FindingKind::ChangesLastingCluster.at(section.body_offset() + index + 1))
+    })
+}
+
+fn is_change(tool: Tool, typed: &str) -> bool {
+    tool.intent(typed).is_some_and(|intent| intent.step() != Step::Read) && !is_help(tool, typed)
+}
+
+/// Reports the first `#! file` that names a standard stream, such as `/dev/stdout`.
+fn first_standard_stream(lines: &[ParsedLine]) -> Option<Finding> {
+    for (number, parsed) in (1..).zip(lines) {
+        if let Some(Directive { action: Action::File(path), .. }) = parsed.directive()
+            && files::is_standard_stream(path)
+        {
+            return Some(FindingKind::FileIsStandardStream.at(number));
+        }
+    }
+    None
+}
+
+/// Reports the first directive that the cluster does not allow, such as `#! setup` on a lasting cluster.
+fn first_forbidden_directive(lines: &[ParsedLine], cluster: ClusterKind) -> Option<Finding> {
+    let is_forbidden = |directive: &Directive<'_>| {
+        !directive.needs.are_met_by(cluster) && !directive.is_passed_over_on(cluster)
+    };
+    (1..).zip(lines).find_map(|(number, parsed)| {
+        if parsed.source == Source::Hidden && !cluster.is_for_tests() {
+            return Some(FindingKind::NeedsTestCluster("a hidden line".to_owned()).at(number));
+        }
+        let line = parsed.prompted().or(parsed.answer()).map_or(parsed.text.as_str(), |(_, typed)| typed);
+        if Directive::is_demand(line) && !Needs::Rehearsal.are_met_by(cluster) {
+            return Some(FindingKind::NeedsRehearsal.at(number));
+        }
+        let directive = parsed.directive().filter(is_forbidden)?;
+        let kind = match (directive.needs, directive.impact) {
+            (Needs::Faults, Impact::Deletes) => FindingKind::NeedsTestCluster("a fault".to_owned()),
+            (Needs::Faults, _) => FindingKind::FaultOnLastingCluster,
+            (Needs::Nothing | Needs::TestCluster | Needs::Rehearsal, _) => {
+                let keyword = parsed.text.split_once("#!")?.1.split_whitespace().next()?;
+                FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
+            }
+        };
+        Some(kind.at(number))
+    })
+}
