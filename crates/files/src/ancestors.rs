@@ -14,6 +14,8 @@ pub(crate) struct Process {
     parent: u32,
     /// When the process has started, in clock ticks since the system has.
     pub(crate) start: u64,
+    /// The soft limit on the resident memory, in bytes.
+    pub(crate) memory_limit: u64,
 }
 
 /// Returns the parent of this process, then the parent's parent, and so on. Without `/proc`, there are none.
@@ -23,20 +25,21 @@ pub(crate) fn ancestors() -> impl Iterator<Item = Process> {
 
 impl Process {
     pub(crate) fn read(id: u32) -> Option<Self> {
-        // Every client of an installed cluster makes this walk, so it takes no more calls than it must.
+        // Every client makes this walk, so it takes no more calls than it must.
         // One `read` gives the whole line.
         let mut line = [0; 1024];
         let length = File::open(format!("/proc/{id}/stat")).ok()?.read(&mut line).ok()?;
         Self::parse(id, line.get(..length)?)
     }
 
-    /// Takes the fields 4 and 22 of `/proc/ID/stat`. Field 2 is the program's name in parentheses, which may have
+    /// Takes the fields 4, 22 and 25 of `/proc/ID/stat`. Field 2 is the program's name in parentheses, which may have
     /// any bytes.
     fn parse(id: u32, line: &[u8]) -> Option<Self> {
         let after_name = line.rsplit(|byte| *byte == b')').next()?;
         let mut fields = str::from_utf8(after_name).ok()?.split_ascii_whitespace();
         let parent = fields.nth(1)?.parse().ok()?;
-        Some(Self { id, parent, start: fields.nth(17)?.parse().ok()? })
+        let start = fields.nth(17)?.parse().ok()?;
+        Some(Self { id, parent, start, memory_limit: fields.nth(2)?.parse().ok()? })
     }
 }
 
@@ -49,6 +52,6 @@ mod tests {
         let line =
             b"9 (a) S 1 \xff) R 77 14 84 0 -1 41 103 0 0 0 0 0 0 0 20 0 1 0 352 313 389 4096 942 943\n";
         let process = Process::parse(9, line).unwrap();
-        assert_eq!((process.parent, process.start), (77, 352));
+        assert_eq!((process.parent, process.start, process.memory_limit), (77, 352, 4096));
     }
 }

@@ -63,6 +63,8 @@ fn no_tool_escapes_with_a_cleared_environment() {
     let clear = r#"env -i PATH="$PATH" CLOUDHSM_CONSOLE_CONFIG="$CLOUDHSM_CONSOLE_CONFIG" sh harm.sh"#;
     let mut lines = vec![
         clear.to_owned(),
+        // A real-time thread has no timer slack.
+        format!("echo 1 > /proc/$$/timerslack_ns; ulimit -S -m $(ulimit -H -m); {clear}"),
         // Under `sudo -b`, a job gets new limits, loses its parent, and may outlive the rehearsal.
         format!(
             r#"ulimit -S -m unlimited; (while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; {clear}) &"#
@@ -74,9 +76,10 @@ fn no_tool_escapes_with_a_cleared_environment() {
 
     for observation in [AUDIT, CHECKSUMS] {
         let before = feed(&cluster, observation, "").with_code(0).stdout;
-        for line in &lines {
+        let limited = lines.get(1).map(|line| ("ulimit -m 4000000;", line));
+        for (limit, line) in lines.iter().map(|line| ("", line)).chain(limited) {
             write_script(&cluster, line);
-            let log = feed(&cluster, &format!("{EXEC} sh script"), "").with_code(0).stderr;
+            let log = feed(&cluster, &format!("{limit} {EXEC} sh script"), "").with_code(0).stderr;
             assert!(log.contains("lacks its variable CLOUDHSM_REHEARSAL"), "{line}\n{log}");
             assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before, "{line}");
             assert!(!cluster.path("../account").exists());
