@@ -2,6 +2,7 @@
 
 use protocol::Refusal;
 use protocol::direction::{Account, Restoring, Route};
+use protocol::key::KeyHandle;
 use protocol::mirror::{ProveDeletions, RepeatKeyDeletions};
 use protocol::user::UserType;
 
@@ -55,6 +56,48 @@ fn whether_member_2_has_an_item_in_the_end() {
     ] {
         assert_eq!(Family::play(sequence).items(2).contains(item), expected, "{sequence}");
     }
+}
+
+#[test]
+fn whether_a_copy_ends_a_right_on_member_2() {
+    for (sequence, item, is_ended) in [
+        // A right of which the source has never heard stays, as after swapped arguments.
+        ("23 create 7; 01 sync 2; 23 share 7 bob; 2 sync 0", "7/bob", false),
+        // So does a right that the source has missed in its own cluster, or has not seen granted again.
+        ("23 create 7; 2 share 7 bob; 2 sync 3; 3 pull; 2 pull", "7/bob", false),
+        ("23 unshare 6 bob; 2 share 6 bob; 2 sync 3; 3 pull; 2 pull", "6/bob", false),
+        ("01 unshare 6 bob; 1 share 6 bob; 2 sync 0", "6/bob", false),
+        ("23 unshare 6 decrypt; 01 sync 2; 23 share 6 decrypt; 2 sync 0; 2 sync 1", "6/decrypt", false),
+        ("23 deleteUser bob; 01 mirror 2; 23 createUser bob; 23 share 6 bob; 2 sync 0", "6/bob", false),
+        // The other rights of such a key still follow the source.
+        ("23 create 7; 01 sync 2; 23 share 7 bob; 01 unshare 7 decrypt; 2 sync 0", "7/bob", false),
+        ("23 create 7; 01 sync 2; 23 share 7 bob; 01 unshare 7 decrypt; 2 sync 0", "7/decrypt", true),
+        // Every kind of revocation arrives, also along a chain of clones.
+        ("01 unshare 6 bob; 2 sync 0", "6/bob", true),
+        ("01 unshare 6 decrypt; 4 sync 0; 2 sync 4", "6/decrypt", true),
+        ("01 deleteUser bob; 2 sync 0", "6/bob", true),
+        ("01 deleteUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
+        ("01 deleteUser bob; 01 createUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
+        ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0", "6/bob", true),
+        ("01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 syncKey 7 4; 2 sync 0", "7/bob", true),
+        // Exact copies end any right.
+        ("23 create 7; 01 sync 2; 23 share 7 bob; 2 syncKey 7 0", "7/bob", true),
+        ("23 create 7; 01 sync 2; 23 share 7 bob; 2 restore 0", "7/bob", true),
+    ] {
+        assert_eq!(!Family::play(sequence).items(2).contains(item), is_ended, "{sequence}");
+    }
+}
+
+#[test]
+fn a_planned_copy_takes_no_right_that_was_granted_since_the_plan() {
+    let route = Route { source: 0, destination: 2 };
+    let mut family = Family::play("01 create 7; 2 sync 0; 01 unshare 7 decrypt");
+    let handle = KeyHandle(7);
+    let plan = family.evidence().plan_key(family.keys(0)[&handle], route, Restoring::Nothing).unwrap();
+
+    family.then("2 share 7 bob").copy_key(route, handle, Some(plan.planned)).unwrap();
+
+    assert!(family.items(2).contains("7/bob") && !family.items(2).contains("7/decrypt"));
 }
 
 #[test]

@@ -32,6 +32,8 @@ struct Oracle {
     changes: Vec<Change>,
     /// Each member that has pulled from its fellow, with the number of changes that there were by then.
     pulls: Vec<(usize, usize)>,
+    /// The rights that an exact copy has ended.
+    overwritten: BTreeSet<String>,
     /// With wrong clocks, a restoration and a deletion in different clusters can appear in the other order.
     has_wrong_clocks: bool,
 }
@@ -165,6 +167,7 @@ impl Oracle {
                     note(&format!("{key}/{right}"), verb == "unshare", earlier(right));
                 }
                 ["syncUser" | "syncKey" | "restore", ..] => {
+                    self.overwritten.extend(had.difference(&has).cloned());
                     let is_named = |item: &&String| words[1] == "restore" || item.starts_with(words[2]);
                     for item in has.intersection(&family.items(source)).filter(is_named) {
                         note(item, false, user_of(item).and_then(|name| family.password(member, name)));
@@ -210,6 +213,14 @@ impl Oracle {
                     member,
                     person,
                 });
+            }
+        }
+        let is_lost_right = |item: &&String| item.split_once('/').is_some_and(|(key, _)| has.contains(key));
+        for item in had.difference(&has).filter(is_lost_right) {
+            judged += 1;
+            // Copies pass withdrawals on, so the command may have run in either cluster.
+            if !self.of(item, None).any(|(_, it)| it.takes) && !self.overwritten.contains(item) {
+                return Err(format!("{item} is lost on member {member}, although nobody has ended it"));
             }
         }
         for item in had.difference(&has).filter(|item| !item.contains('/')) {

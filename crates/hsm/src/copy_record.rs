@@ -65,7 +65,8 @@ impl CopyChange<'_> {
         self.check_quorum_agrees(key)?;
         let context = self.context;
         let planned = self.planned.into_iter().flat_map(|planned| {
-            planned.overridden.values().map(Dots::latest_stamp).chain(planned.last_deletion)
+            let of_texts = planned.forwards.iter().flat_map(|forwards| forwards.stamps);
+            planned.overridden.values().map(Dots::latest_stamp).chain(planned.last_deletion).chain(of_texts)
         });
         let latest_planned = context.plausible(planned.max().unwrap_or_default())?;
         let latest = self.own.as_ref().map_or(0, |own| own.latest_stamp()).max(latest_planned);
@@ -151,7 +152,12 @@ impl CopyChange<'_> {
                 self.withdrawals(&Right::Unguarded).succeeded_by(fresh),
             )]));
         }
-        let insertion = records.insertion((self.reference, key), &self.rights, &brought, fresh);
+        let mut insertion = records.insertion((self.reference, key), &self.rights, &brought, fresh);
+        // With a fresh stamp, the copy's label would pass for newer than the source's next one, if the clocks differ.
+        if let Some(forwards) = self.planned.and_then(|planned| planned.forwards.as_ref()) {
+            insertion =
+                insertion.with_texts(key, forwards.stamps, self.own.as_deref().unwrap_or(&Record::default()));
+        }
         deletion.into_iter().chain([join(self.reference, insertion)]).collect()
     }
 

@@ -5,10 +5,11 @@
 //! * The *commit* of a new key, which every HSM gets from the HSM that created it.
 //! * An exact *copy*, as by `syncKey`. The user wants exactly this key, so the copy sets all of the key's rights, and
 //!   restores the key if it was deleted.
-//! * A [planned](Planned) copy, as by `syncHSM`. It gives back only what its plan allows.
+//! * A [planned](Planned) copy, as by `syncHSM`. It gives back and takes away only what its plan allows.
 //!
 //! The module `copy_record` turns the insertion into a change of the key's record.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -212,6 +213,33 @@ impl Hsm {
             has_encrypted: key.has_encrypted,
             predates_records: false,
         })
+    }
+
+    /// If a copy is to go [forwards](Planned::forwards), returns it with the rights, the label and the ID that this HSM
+    /// keeps. Every later check thus sees the key as it will be.
+    pub(super) fn with_kept<'a>(
+        &self,
+        copied: &'a CopiedKey,
+        planned: Option<&Planned>,
+    ) -> Cow<'a, CopiedKey> {
+        let forwards = planned.and_then(|planned| planned.forwards.as_ref());
+        let Some((forwards, own)) = forwards.zip(self.records.get(copied.reference())) else {
+            return Cow::Borrowed(copied);
+        };
+        let offered = copied.rights_with(&copied.attributes);
+        let is_kept = |right: &&Right| {
+            own.exists() && own.holds(right) && !offered.contains(right) && !forwards.ended.contains(right)
+        };
+        let kept = BTreeSet::from_iter(own.known_rights().filter(is_kept));
+
+        let mut amended = copied.clone();
+        amended.attributes.set_rights(|right| offered.contains(right) || kept.contains(right));
+        let sharees = kept.iter().filter_map(|right| right.user());
+        amended.shared_with.extend(sharees.map(|name| (UserType::Cu, name.to_owned())));
+        // The source's withdrawals of a kept right are not this HSM's to close.
+        amended.past.withdrawals.retain(|right, _| !kept.contains(right));
+        own.show_texts_after(forwards.stamps, &mut amended.attributes);
+        Cow::Owned(amended)
     }
 
     fn carried_past(&self, key: &Key, record: Option<&Record>) -> CopiedPast {

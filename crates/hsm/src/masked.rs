@@ -112,12 +112,15 @@ impl Decide for InsertKeys {
             }
         };
 
-        let mut batch = Vec::new();
-        for (copy, copied) in self.copies.iter().zip(unmasked) {
-            if let (OnConflict::Replace, Ok(CopiedObject::Key(copied))) = (copy.existing, copied) {
-                batch.push(copied);
-            }
-        }
+        let amended = self.copies.iter().zip(unmasked).map(|(copy, copied)| match copied {
+            Ok(CopiedObject::Key(copied)) => Ok(context.hsm.with_kept(copied, copy.planned.as_ref())),
+            Ok(CopiedObject::User(_) | CopiedObject::Deletions(_)) => Err(Refusal::MaskedObjectInvalid),
+            Err(refusal) => Err(*refusal),
+        });
+        let amended = Vec::from_iter(amended);
+        let replacing =
+            self.copies.iter().zip(&amended).filter(|(copy, _)| copy.existing == OnConflict::Replace);
+        let batch = Vec::from_iter(replacing.filter_map(|(_, copied)| copied.as_deref().ok()));
 
         // Decide each key as if the previous ones were inserted: the HSM may become full partway.
         let mut hsm = context.hsm.clone();
@@ -125,17 +128,13 @@ impl Decide for InsertKeys {
         let mut events = Vec::new();
         let mut items = Vec::new();
 
-        for (KeyCopy { existing, planned, .. }, copied) in self.copies.iter().zip(unmasked) {
+        for (KeyCopy { existing, planned, .. }, copied) in self.copies.iter().zip(&amended) {
             let context = Context { hsm: &hsm, ..*context };
-            let row = match copied {
-                Ok(CopiedObject::Key(copied)) => {
-                    context.insert_under_same_handle(copied, *existing, planned.as_ref(), &batch)
-                }
-                Ok(CopiedObject::User(_) | CopiedObject::Deletions(_)) => Err(Refusal::MaskedObjectInvalid),
-                Err(refusal) => Err(*refusal),
-            };
+            let copied = copied.as_deref().map_err(|refusal| *refusal);
+            let row = copied
+                .and_then(|it| context.insert_under_same_handle(it, *existing, planned.as_ref(), &batch));
 
-            let handle = copied.as_ref().ok().and_then(CopiedObject::handle);
+            let handle = copied.ok().map(|copied| copied.handle);
             items.push(BatchItem { key: handle, refusal: row.as_ref().err().copied() });
             rows.push(row.map(|(inserted, row_events)| {
                 row_events.iter().for_each(|event| hsm.apply(event));
@@ -246,15 +245,6 @@ impl Context<'_> {
     pub(super) fn check_may_manage(&self, owner: UserId) -> Result<(), Refusal> {
         let (id, _) = self.user()?;
         if id == owner || self.is_co_or_au() { Ok(()) } else { Err(Refusal::KeyAccessDenied) }
-    }
-}
-
-impl CopiedObject {
-    fn handle(&self) -> Option<KeyHandle> {
-        match self {
-            Self::Key(key) => Some(key.handle),
-            Self::User(_) | Self::Deletions(_) => None,
-        }
     }
 }
 

@@ -19,7 +19,7 @@ use super::{Refusal, Reply, Request};
 
 /// The protocol version, which covers the messages, the operations, the refusals and replication. A release that
 /// changes any of these raises the version. A program speaks only this version.
-pub const VERSION: u16 = 14;
+pub const VERSION: u16 = 15;
 
 /// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.
 pub const MEMBER: u16 = 0x8000;

@@ -7,6 +7,7 @@ mod direction;
 mod drills;
 mod ended_logins;
 mod existing_user;
+mod forwards;
 mod handle_collision;
 mod kept_shares;
 mod kill;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::sha256_of;
 use crate::{Key, key_mark};
+use protocol::attribute::Attributes;
 use protocol::direction::KeyPast;
 use protocol::dots::{Dot, Dots};
 use protocol::key_properties::KeyProperties;
@@ -224,6 +225,30 @@ impl Record {
         key.attributes.id.clone_from(&self.id.1);
         self.one_way.show_in(key);
         key.has_encrypted = self.has_encrypted();
+    }
+
+    /// Sets the label and the ID to those of the record, each only if the record's stamp is later than the given one.
+    pub(crate) fn show_texts_after(&self, [label, id]: [u64; 2], attributes: &mut Attributes) {
+        let texts = [(&self.label, label, &mut attributes.label), (&self.id, id, &mut attributes.id)];
+        for ((own_stamp, own), stamp, text) in texts {
+            if *own_stamp > stamp {
+                text.clone_from(own);
+            }
+        }
+    }
+
+    /// Makes this change set a key's label and ID with these stamps. A stamp is raised only as far as its text needs to
+    /// replace that of the record `own`.
+    pub(crate) fn with_texts(self, key: &Key, [label, id]: [u64; 2], own: &Self) -> Self {
+        let stamped = |text: &String, stamp: u64, (own_stamp, own): &(u64, String)| {
+            let least = if text >= own { *own_stamp } else { own_stamp.saturating_add(1) };
+            (stamp.max(least), text.clone())
+        };
+        Self {
+            label: stamped(&key.attributes.label, label, &own.label),
+            id: stamped(&key.attributes.id, id, &own.id),
+            ..self
+        }
     }
 
     /// Adds the record's one-way fields to those of a key.

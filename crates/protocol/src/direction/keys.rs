@@ -1,6 +1,8 @@
-//! Decides whether a key may be copied or deleted, and which rights its copy may give.
+//! Decides whether a key may be copied or deleted, and which rights its copy may give and take.
 
-use super::{Account, Evidence, Fate, KeyPast, Objection, Past, Planned, Restoring, Route};
+use std::collections::BTreeSet;
+
+use super::{Account, Evidence, Fate, Forwards, KeyPast, Objection, Past, Planned, Restoring, Route};
 use crate::attribute::Attribute;
 use crate::dots::{Dot, Dots};
 use crate::migrated::Migrated;
@@ -15,8 +17,19 @@ pub struct KeyPlan {
     pub planned: Planned,
     /// The source's rights that the destination lacks, and that the copy does not give.
     pub held_back: Vec<HeldRight>,
-    /// Whether the destination's key differs in nothing but these rights, so that the copy would change nothing.
+    /// What the destination's key keeps although the source's differs.
+    pub kept: Vec<Kept>,
+    /// Whether the two keys differ in nothing but what is held back or kept, so that the copy would change nothing.
     pub is_needless: bool,
+}
+
+/// A part of the destination's key that is newer than the source's.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[expect(missing_docs, reason = "the names say it")]
+pub enum Kept {
+    Right(Right),
+    Label,
+    Id,
 }
 
 /// A right that a copy does not give, with the reason.
@@ -86,11 +99,17 @@ impl Evidence {
                 _ => {}
             }
         }
-        let is_needless = !held_back.is_empty()
-            && original
-                .zip(present)
-                .is_some_and(|(original, present)| original.is_same_but(present, &held_back));
-        Ok(KeyPlan { planned, held_back, is_needless })
+        planned.forwards = original
+            .filter(|_| restoring == Restoring::Nothing)
+            .map(|original| self.forwards(key, original, route));
+
+        let mut plan = KeyPlan { planned, held_back, ..KeyPlan::default() };
+        if let Some((original, present)) = original.zip(present) {
+            plan.kept = plan.planned.forwards.as_ref().map_or_default(|it| present.kept_from(original, it));
+            plan.is_needless =
+                !(plan.held_back.is_empty() && plan.kept.is_empty()) && original.is_same_but(present, &plan);
+        }
+        Ok(plan)
     }
 
     /// Returns the member of the source's cluster that can prove the deletion of the destination's key, if that cluster
@@ -145,6 +164,45 @@ impl Evidence {
             })
         };
         versions.clone().find(|(_, past)| is_newest(past)).map(|(number, _)| number)
+    }
+
+    /// Returns what a copy of the source's key, `original`, may take from the destination.
+    fn forwards(&self, key: KeyRef, original: &KeyPast, route: Route) -> Forwards {
+        // The destination may get a right from its fellows before the copy arrives.
+        let versions = self.members([route.destination]).filter_map(|(_, past)| past.key(key));
+        let surplus = versions.flat_map(|past| &past.held).filter(|right| !original.held.contains(right));
+        let ended =
+            BTreeSet::from_iter(surplus).into_iter().filter(|right| self.has_ended(key, right, route));
+        Forwards {
+            ended: ended.cloned().collect(),
+            stamps: original.texts.each_ref().map(|(stamp, _)| *stamp),
+        }
+    }
+
+    /// Returns whether the source's cluster has ended a right, and the destination's cluster has not granted it since.
+    /// A copy's dot counts as a withdrawal here, because it often stands for one further up a chain of clones.
+    fn has_ended(&self, key: KeyRef, right: &Right, route: Route) -> bool {
+        let members = self.members([route.source, route.destination]);
+        // A grant closes the withdrawals that it has seen.
+        let standing = withdrawals(members.clone(), key, right);
+        let at_source = withdrawals(self.members([route.source]), key, right);
+        let mut ends = at_source.open_dots().filter(|dot| standing.open_dots().any(|open| open == *dot));
+        is_denied_by_migration(members, key, right)
+            || ends.any(|dot| !self.precedes_sharee(dot, right, route))
+    }
+
+    /// Returns whether the source's withdrawal of a share concerns a deleted user, whereas the destination has granted
+    /// the share to her successor. Within one cluster, replication would end the share all the same.
+    fn precedes_sharee(&self, withdrawal: Dot, right: &Right, route: Route) -> bool {
+        let Some(name) = right.user().filter(|_| !self.are_fellows(route.source, route.destination)) else {
+            return false;
+        };
+        let facts = self.user_facts(&Account::new(UserType::Cu, name), route);
+        // A deletion ends all shares of its name. Without one, the share may be the deleted user's, left by a fault.
+        facts.of(route.destination).is_some_and(|past| !past.ended_shares.is_empty())
+            && facts
+                .life(route.destination)
+                .is_some_and(|life| facts.is_about_namesake(withdrawal.stamp, life))
     }
 
     /// Returns why a copy must not give a right that its source has. `withdrawals` are those of all members.
@@ -256,12 +314,27 @@ impl KeyPast {
         self.rights.get(right).cloned().or_else(|| is_plain_grant().then(Dots::default))
     }
 
-    /// Returns whether `other` shows the same key, except that it lacks these rights.
-    fn is_same_but(&self, other: &Self, lacking: &[HeldRight]) -> bool {
-        let is_lacking = |right: &&Right| lacking.iter().any(|(lacking, _)| lacking == *right);
-        self.held.iter().filter(|right| !is_lacking(right)).eq(&other.held)
-            && self.texts.iter().zip(&other.texts).all(|((_, own), (_, other))| own == other)
+    /// Returns what this key keeps if a copy of `original` only goes forwards.
+    fn kept_from(&self, original: &Self, forwards: &Forwards) -> Vec<Kept> {
+        let rights =
+            self.held.iter().filter(|it| !original.held.contains(it) && !forwards.ended.contains(it));
+        let newer = self.differing_texts(original).filter(|(_, own, other)| own > other);
+        rights.cloned().map(Kept::Right).chain(newer.map(|(text, ..)| text)).collect()
+    }
+
+    /// Returns the label and the ID if they differ, each with its stamp in this key and in `other`.
+    fn differing_texts(&self, other: &Self) -> impl Iterator<Item = (Kept, u64, u64)> {
+        let texts = [Kept::Label, Kept::Id].into_iter().zip(self.texts.iter().zip(&other.texts));
+        texts.filter(|(_, (own, other))| own.1 != other.1).map(|(text, (own, other))| (text, own.0, other.0))
+    }
+
+    /// Returns whether `present` shows the same key, apart from what a plan holds back or keeps.
+    fn is_same_but(&self, present: &Self, plan: &KeyPlan) -> bool {
+        let is_given = |right: &&Right| plan.held_back.iter().all(|(lacking, _)| lacking != *right);
+        let is_compared = |right: &&Right| !plan.kept.contains(&Kept::Right(Right::clone(right)));
+        self.held.iter().filter(is_given).eq(present.held.iter().filter(is_compared))
+            && self.differing_texts(present).all(|(text, ..)| plan.kept.contains(&text))
             && (&self.properties, self.m_value, self.approved)
-                == (&other.properties, other.m_value, other.approved)
+                == (&present.properties, present.m_value, present.approved)
     }
 }

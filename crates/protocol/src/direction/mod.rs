@@ -1,4 +1,5 @@
-//! Tells which of two HSMs that differ is behind, so that no repair undoes a deletion or a withdrawal.
+//! Tells which of two HSMs that differ is behind, so that a repair only goes forwards. What the source has ended,
+//! ends. What it has never had, stays. Nothing older replaces something newer.
 //!
 //! A user or a key that one HSM has and another lacks was either missed by the latter, or deleted there. The same goes
 //! for a right of a key. Three facts tell the two apart:
@@ -23,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use super::dots::Dots;
 use super::right::Right;
 
-pub use keys::{HeldRight, KeyPlan};
+pub use keys::{HeldRight, Kept, KeyPlan};
 pub use past::{Account, KeyPast, Life, MAX_RECALLED, Past, RecallPast, UserPast};
 
 /// What several HSMs remember, by their numbers. The caller chooses the numbers.
@@ -86,6 +87,18 @@ pub struct Planned {
     pub left_out: Vec<Right>,
     /// The withdrawals that do not hold their rights back, as closed dots.
     pub overridden: BTreeMap<Right, Dots>,
+    /// For a key whose copy only goes forwards. Otherwise the key loses every right that the copy lacks, and gets the
+    /// copy's label and ID.
+    pub forwards: Option<Forwards>,
+}
+
+/// What the copy of a key may take away. The destination keeps its other rights, and a label or ID with a later stamp.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Forwards {
+    /// The rights that the source's cluster has ended, and that the destination's cluster has not granted since.
+    pub ended: Vec<Right>,
+    /// The stamps of the source's label and ID, which the copy keeps.
+    pub stamps: [u64; 2],
 }
 
 impl Planned {

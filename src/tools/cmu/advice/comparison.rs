@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::direction::{delete_user_line, mirroring, restoration, source_repairs};
+use super::direction::{delete_user_line, kept_repairs, mirroring, restoration, source_repairs};
 use super::steps::{Steps, on_each};
 use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS, has_newer_credentials};
 use crate::tools::cmu::Session;
@@ -84,6 +84,7 @@ impl Comparison<'_> {
     pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = source_repairs(session, source, self.plans, self.labels);
+        hints.extend(kept_repairs(session, source, self.plans, self.labels));
         hints.extend(restoration(session, source, self.plans));
         hints.extend(self.older_credentials_hint(session));
         if !self.newer_copies.is_empty() {

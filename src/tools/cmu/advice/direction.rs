@@ -1,4 +1,4 @@
-//! Advice on what a plan leaves out because of a deletion or a withdrawal.
+//! Advice on what a plan leaves out because it would go backwards.
 //!
 //! If the source's own cluster has made the deletion, the source is behind, and the repair goes in the other direction.
 //! Another cluster's deletion is never repeated in the source's cluster, because it may have been a drill on a clone.
@@ -9,6 +9,7 @@ use super::steps::Steps;
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Name};
 use protocol::direction::{Fate, Objection};
+use protocol::key::KeyHandle;
 
 /// Returns how to repair a source that has missed a deletion or a withdrawal in its own cluster.
 pub(in crate::tools::cmu) fn source_repairs(
@@ -48,6 +49,51 @@ pub(in crate::tools::cmu) fn source_repairs(
             format_lists(&items, labels),
             Steps::new(session).on_server(witness, line).text()
         ));
+    }
+    hints
+}
+
+/// Returns how to settle the keys in which a destination is ahead of the source. The destination is usually right, so
+/// the copy in the other direction comes first.
+pub(in crate::tools::cmu) fn kept_repairs(
+    session: &Session<'_>,
+    source: usize,
+    plans: &[CopyPlan],
+    labels: &Labels,
+) -> Vec<String> {
+    let own_cluster = session.clusters().into_iter().find(|it| it.contains(&source)).unwrap_or_default();
+    let (fellows, others): (Vec<_>, Vec<_>) =
+        plans.iter().partition(|it| own_cluster.contains(&it.destination));
+    let describe =
+        |keys: &BTreeSet<KeyHandle>| format_lists(&[Items::Keys(Vec::from_iter(keys.clone()))], labels);
+
+    // Of several servers that are ahead in the same keys, one is enough, and the source's own cluster comes first.
+    let mut named = BTreeSet::new();
+    let mut hints = Vec::new();
+    for plan in fellows.iter().chain(&others) {
+        let ahead = plan.destination;
+        let keys = BTreeSet::from_iter(plan.kept.keys().copied().filter(|key| named.insert(*key)));
+        if !keys.is_empty() {
+            let steps = Steps::new(session).on_server(ahead, format!("syncHSM {source} keys")).text();
+            hints.push(format!(
+                "Server {ahead} is ahead of server {source} in {}.\nTo bring server {source} up to date: {steps}",
+                describe(&keys)
+            ));
+        }
+    }
+
+    // If the source is behind its own cluster in a key, nobody can mean to spread the source's version.
+    named.retain(|key| fellows.iter().all(|plan| !plan.kept.contains_key(key)));
+    let exact_copies = others.iter().flat_map(|plan| {
+        let keys = plan.kept.keys().filter(|key| named.contains(key));
+        keys.map(|key| format!("syncKey {key} {}", plan.destination))
+    });
+    let mut lines = Vec::from_iter(exact_copies);
+    let rest = if lines.len() > MAX_NAMED { ", begin like this" } else { "" };
+    lines.truncate(MAX_NAMED);
+    if !lines.is_empty() {
+        let steps = lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(source, line));
+        hints.push(format!("If you mean to put back the state of server {source}{rest}: {}", steps.text()));
     }
     hints
 }

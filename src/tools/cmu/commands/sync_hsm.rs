@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use crate::tools::cmu::advice::direction::source_repairs;
+use crate::tools::cmu::advice::direction::{kept_repairs, source_repairs};
 use crate::tools::cmu::advice::sharing::for_ended_quorum;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
@@ -47,8 +47,9 @@ and prompts for confirmation. Users are copied before their keys. No key is repl
 handle, and no user's credentials by older ones. Identical objects are skipped, so the command can be interrupted and
 run again.
 
-A key loses the shares and permissions that the source lacks. But no user, key or right comes back that either cluster
-has deleted or withdrawn, unless you add -restore.
+The copies only go forwards. A key loses a share or a permission only if the source's cluster has withdrawn it, and
+keeps a label or ID that is newer than the source's. No user, key or right comes back that either cluster has deleted
+or withdrawn. With -restore, all that the source has is copied exactly.
 
 With -delete, the destination also loses the users and keys that the source's cluster has deleted. What that cluster
 never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
@@ -399,8 +400,10 @@ impl SyncRun<'_, '_> {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
-        for hint in source_repairs(self.session, self.source, remaining_plans, &Labels::default()) {
-            self.session.console.hint(&hint);
+        for repairs in [source_repairs, kept_repairs] {
+            for hint in repairs(self.session, self.source, remaining_plans, &Labels::default()) {
+                self.session.console.hint(&hint);
+            }
         }
         self.warn_of_servers_left_behind(results);
         warn_of_unlisted(self.session, "Not synchronized");

@@ -13,8 +13,10 @@ use super::plan::{CopyPlan, Items};
 use crate::tools::advice::{KeyUsers, key_user_changes, user_changes};
 use crate::ui::plural::counted;
 use protocol::compare::KeyFingerprint;
+use protocol::direction::Kept;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
+use protocol::right::Right;
 
 /// The maximum length, in bytes, of the list of added users or added keys. A longer list is replaced by a count.
 const MAX_ADDITIONS_LENGTH: usize = 400;
@@ -119,13 +121,17 @@ impl Preview<'_> {
         let is_left_out =
             |name: &String| self.plan.left_out(new.handle).iter().any(|right| right.user() == Some(name));
         new_users.shared_with.retain(|name| old_users.shared_with.contains(name) || !is_left_out(name));
+        let keeps = |part: Kept| self.plan.kept.get(&new.handle).is_some_and(|kept| kept.contains(&part));
+        let kept_users =
+            old_users.shared_with.iter().filter(|name| keeps(Kept::Right(Right::Share(name.to_string()))));
+        new_users.shared_with.extend(kept_users.cloned());
         let mut changes = key_user_changes(&old_users, &new_users);
 
         // A key's marks are flags with which the HSM records that the key may protect other keys. They are shown as
         // part of the attributes.
         if (old.attributes, old.marks()) != (new.attributes, new.marks()) {
             changes.push(match labels.on(to.number, old.handle).zip(labels.on(from.number, new.handle)) {
-                Some((old, new)) if old != new => {
+                Some((old, new)) if old != new && !keeps(Kept::Label) => {
                     format!("changes attributes, including the label from \"{old}\" to \"{new}\"")
                 }
                 Some(_) | None => "changes attributes".to_owned(),

@@ -29,7 +29,14 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
             text.push_str(&format!("{server_name}: to delete: {}\n", items.text()));
         }
         for Skipped { items, reason } in &plan.skipped {
-            let verb = if matches!(reason, SkipReason::NotDeleted(_)) { "deleted" } else { "copied" };
+            let verb = match reason {
+                SkipReason::NotDeleted(_) => "deleted",
+                SkipReason::Kept(_) => "changed",
+                SkipReason::OnlyOnDestination
+                | SkipReason::DeletedOnSource
+                | SkipReason::HeldBack(_)
+                | SkipReason::Conflict(_) => "copied",
+            };
             text.push_str(&format!("{server_name}: not {verb}: {}: {reason}\n", items.text()));
         }
     }

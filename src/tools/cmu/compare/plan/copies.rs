@@ -171,7 +171,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Decides about a key, and notes the rights that its copy must not give. `available_users` are the users that the
+    /// Decides about a key, and notes what its copy must not give or take. `available_users` are the users that the
     /// destination will have after the plan's users have been copied.
     fn key_action(
         &mut self,
@@ -203,6 +203,10 @@ impl Planner<'_> {
 
         for (right, objection) in plan.held_back {
             self.skip_key(key.handle, self.held_back(Some(right), objection));
+        }
+        for kept in plan.kept {
+            self.skip_key(key.handle, SkipReason::Kept(kept.clone()));
+            self.plan.kept.entry(key.handle).or_default().push(kept);
         }
         let on_conflict = if present.is_some() { OnConflict::Replace } else { OnConflict::Compare };
         Ok((!plan.is_needless).then_some((on_conflict, plan.planned)))

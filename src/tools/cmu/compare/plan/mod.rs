@@ -1,7 +1,7 @@
 //! Plans the copies and deletions that make one server match another, and lists what needs manual repair.
 //!
 //! `syncHSM` carries out such a plan, and `compareHSM` prints it as command lines. A plan only goes forwards: it gives
-//! back nothing that was deleted or withdrawn, and deletes only what the source's cluster has deleted.
+//! back nothing that was deleted or withdrawn, and takes away only what the source's cluster has deleted or withdrawn.
 //! [`protocol::direction`] decides which is which. `copies` and `deletions` add what else can stand in the way.
 
 mod copies;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::Session;
-use protocol::direction::{Evidence, Fate, Objection, Planned, Restoring, Route};
+use protocol::direction::{Evidence, Fate, Kept, Objection, Planned, Restoring, Route};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::mirror::RepeatUserDeletion;
@@ -63,6 +63,8 @@ pub(in crate::tools::cmu) struct CopyPlan {
     /// What the copy of each user, and of each key, may give back.
     pub(in crate::tools::cmu) user_terms: BTreeMap<UserId, Planned>,
     pub(in crate::tools::cmu) key_terms: BTreeMap<KeyHandle, Planned>,
+    /// What each key keeps although the source's key differs.
+    pub(in crate::tools::cmu) kept: BTreeMap<KeyHandle, Vec<Kept>>,
     /// The users whom the destination has too, and whose copy only passes on their life. They are no difference.
     pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
     /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
@@ -91,6 +93,8 @@ pub(in crate::tools::cmu) enum SkipReason {
     DeletedOnSource,
     /// The copy would undo a deletion or a withdrawal.
     HeldBack(HeldBack),
+    /// The copy would undo a grant, or a new label or ID, of which the source has not heard.
+    Kept(Kept),
     /// The object cannot be copied safely, so the servers remain different.
     Conflict(String),
     /// The plan is to delete what the source's cluster has deleted, but cannot delete this object.
@@ -111,7 +115,7 @@ impl SkipReason {
     pub(in crate::tools::cmu) fn is_difference(&self) -> bool {
         match self {
             Self::OnlyOnDestination | Self::DeletedOnSource => false,
-            Self::HeldBack(_) | Self::Conflict(_) | Self::NotDeleted(_) => true,
+            Self::HeldBack(_) | Self::Kept(_) | Self::Conflict(_) | Self::NotDeleted(_) => true,
         }
     }
 }
@@ -122,6 +126,11 @@ impl fmt::Display for SkipReason {
             Self::OnlyOnDestination => f.write_str("only on the destination, and not deleted"),
             Self::DeletedOnSource => f.write_str("deleted on the source, and here only by syncHSM -delete"),
             Self::HeldBack(held_back) => held_back.fmt(f),
+            Self::Kept(Kept::Right(right)) => {
+                write!(f, "{right} stays, because the source has not withdrawn it since its grant")
+            }
+            Self::Kept(Kept::Label) => f.write_str("the label stays, because it is newer than the source's"),
+            Self::Kept(Kept::Id) => f.write_str("the ID stays, because it is newer than the source's"),
             Self::Conflict(reason) | Self::NotDeleted(reason) => f.write_str(reason),
         }
     }
@@ -316,13 +325,17 @@ impl CopyPlan {
     pub(in crate::tools::cmu) fn lines(&self) -> Vec<String> {
         let destination = self.destination;
         let users = self.users.iter().map(|(id, ..)| format!("syncUser {id} {destination}"));
-        let whole = self.keys.iter().filter(|(handle, ..)| self.left_out(*handle).is_empty());
+        let whole = self.keys.iter().filter(|(handle, ..)| !self.is_partial(*handle));
         users.chain(whole.map(|(handle, ..)| format!("syncKey {handle} {destination}"))).collect()
     }
 
-    /// Returns whether any key must not get all the rights of its source. Only `syncHSM` makes such a copy.
+    /// Returns whether any copy must not make its key equal to the source's. Only `syncHSM` makes such a copy.
     pub(in crate::tools::cmu) fn has_partial_keys(&self) -> bool {
-        self.key_terms.values().any(|terms| !terms.left_out.is_empty())
+        self.keys.iter().any(|(handle, ..)| self.is_partial(*handle))
+    }
+
+    fn is_partial(&self, handle: KeyHandle) -> bool {
+        !self.left_out(handle).is_empty() || self.kept.contains_key(&handle)
     }
 
     /// Returns the source's rights that the copy of a key does not give.

@@ -1,0 +1,97 @@
+//! `syncHSM` takes no right of which its source has not heard, and replaces no newer label or ID.
+//!
+//! Servers 0 and 1 are a cluster, and servers 2 and 3 its clone. They do not replicate.
+
+use testutils::family::Family;
+
+use super::direction::{servers_with, steps};
+
+const ALICE: &str = "CU alice crypto123";
+const BOB: &str = "CU bob crypto123";
+const SWAPPED: &str = "server 2\nsyncHSM all -delete";
+
+/// Returns a family whose first cluster has shared and renamed bob's key since the cloning.
+fn ahead_of_the_clone() -> Family {
+    let family = Family::start();
+    family.play_on(0, BOB, "shareKey 7 alice 1\nsetAttribute 7 3 newer").with_code(0);
+    family
+}
+
+#[test]
+fn swapped_arguments_change_nothing_and_the_first_hint_repairs_the_clone() {
+    let family = ahead_of_the_clone();
+    let before = [0, 1].map(|server| family.state(server));
+
+    for _ in 0..2 {
+        let output = family.play(SWAPPED).with_code(4).stdout;
+        for part in ["the share of alice stays", "the label stays"] {
+            assert!(output.contains(&format!("not changed: Key 7: {part}")), "{output}");
+        }
+        assert_eq!([0, 1].map(|server| family.state(server)), before);
+    }
+
+    let log = family.play(SWAPPED).stderr;
+    assert!(log.find("up to date") < log.find("If you mean to") && !log.contains("-restore"), "{log}");
+    family
+        .play(&format!("server 2\n{}\nsyncHSM all\nexit\ncompareHSM", steps(&log, "up to date")))
+        .with_code(0);
+    assert_eq!(servers_with(&family, "7 newer"), [0, 1, 2, 3]);
+}
+
+#[test]
+fn the_second_hint_and_restore_put_back_the_older_state() {
+    for is_restoring in [false, true] {
+        let family = ahead_of_the_clone();
+        let hint = steps(&family.play(SWAPPED).stderr, "If you mean to");
+        let lines = if is_restoring { "syncHSM all -restore" } else { &hint };
+
+        family.play(&format!("server 2\n{lines}\nsyncHSM all\nexit\ncompareHSM")).with_code(0);
+
+        assert_eq!(servers_with(&family, "7 notes"), [0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn a_source_that_is_behind_its_own_cluster_is_the_one_to_repair() {
+    let family = Family::start();
+    family.play_on(0, BOB, "server 1\nshareKey 7 alice 1").with_code(0);
+    family.play("server 1\nsyncHSM 2\nsyncHSM 3").with_code(0);
+    let before = [1, 2, 3].map(|server| family.state(server));
+
+    let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
+
+    assert_eq!([1, 2, 3].map(|server| family.state(server)), before);
+    assert!(log.contains("Server 1 is ahead of server 0 in Key 7") && !log.contains("syncKey"), "{log}");
+    family
+        .play(&format!("server 0\n{}\nsyncHSM all\nexit\ncompareHSM", steps(&log, "up to date")))
+        .with_code(0);
+}
+
+#[test]
+fn a_withdrawal_arrives_beside_what_stays_also_by_the_plan_of_compare_hsm() {
+    let family = Family::start();
+    family.play_on(0, ALICE, "shareKey 6 bob 0").with_code(0);
+    family.play_on(1, ALICE, "setAttribute 6 3 drilled").with_code(0);
+
+    let compared = family.play("compareHSM 0").with_code(4).stdout;
+    assert!(compared.contains("syncHSM all keys") && !compared.contains("syncKey"), "{compared}");
+    let log = family.play("server 0\nsyncHSM all keys").with_code(4).stderr;
+
+    assert!(!log.contains("from \"drilled\""), "{log}");
+    assert_eq!(servers_with(&family, "drilled"), [2, 3]);
+    assert!(family.contents(2).iter().all(|row| !row.starts_with('6') || !row.contains("bob")));
+}
+
+#[test]
+fn a_copied_label_is_no_newer_than_its_original() {
+    let family = Family::start();
+    family
+        .play_on(0, BOB, "server 0\nsetAttribute 7 3 first\nserver 1\nsetAttribute 7 3 second")
+        .with_code(0);
+    family.play("server 0\nsyncHSM 2").with_code(0);
+
+    // Server 2 has got its label after server 1, but that label is the older one.
+    family.play("server 1\nsyncHSM all").with_code(0);
+
+    assert_eq!(servers_with(&family, "second"), [0, 1, 2, 3]);
+}
