@@ -49,10 +49,11 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
         ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
-        // A restoration in a drill neither undoes a later deletion, nor yields to it.
+        // Of a restoration and a deletion, the later one counts.
         ("01 delete 6; 2 mirror 0; 01 syncKey 6 4; 2 sync 0", "6", true),
         ("01 delete 6; 0 syncKey 6 4; 23 delete 6; 2 sync 0", "6", false),
-        ("23 delete 6; 2 restore 0; 01 delete 6; 2 mirror 0", "6", true),
+        ("23 delete 6; 2 restore 0; 01 delete 6; 2 mirror 0", "6", false),
+        ("01 delete 6; 23 delete 6; 2 syncKey 6 4; 2 mirror 0", "6", true),
     ] {
         assert_eq!(Family::play(sequence).items(2).contains(item), expected, "{sequence}");
     }

@@ -32,7 +32,7 @@ struct Oracle {
     changes: Vec<Change>,
     /// Each member that has pulled from its fellow, with the number of changes that there were by then.
     pulls: Vec<(usize, usize)>,
-    /// The rights that an exact copy has ended.
+    /// The rights that an exact copy has ended, and the shares of a lost user that a new user has not inherited.
     overwritten: BTreeSet<String>,
     /// With wrong clocks, a restoration and a deletion in different clusters can appear in the other order.
     has_wrong_clocks: bool,
@@ -158,6 +158,7 @@ impl Oracle {
             }
             match words[1..] {
                 ["pull"] => self.pulls.push((member, self.changes.len())),
+                ["createUser", _] => self.overwritten.extend(had.difference(&has).cloned()),
                 ["delete", key] => note(key, true, None),
                 ["deleteUser", name] => {
                     note(name, true, earlier(name));

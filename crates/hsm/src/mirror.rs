@@ -87,7 +87,7 @@ impl Context<'_> {
         let Some(own) = self.hsm.records.get(reference).filter(|own| own.exists()) else { return Ok(None) };
         let key = self.hsm.keys.token(reference.handle)?;
         self.check_may_manage(key.owner)?;
-        if own.copies().clone().joined(tombstone.copies()).open_by_copy().is_open() {
+        if own.copies().is_restored_after(tombstone.copies()) {
             return Err(Refusal::DeletionIsOlder);
         }
         if !key.attributes.destroyable {

@@ -145,6 +145,14 @@ impl Dots {
         self.0.iter().find(|entry| entry.state == State::Deletion).map_or(0, |entry| entry.stamp)
     }
 
+    /// Returns whether these insertions of a key have a restoration that another cluster's tombstone has not seen, and
+    /// that is later than its deletion. Other insertions do not count, because earlier releases have made one for every
+    /// copy.
+    #[must_use]
+    pub fn is_restored_after(&self, tombstone: &Self) -> bool {
+        self.clone().joined(tombstone).open_by_copy().latest_stamp() > tombstone.latest_deletion()
+    }
+
     /// Returns whether there is no dot, open or closed.
     #[must_use]
     pub fn is_empty(&self) -> bool {

@@ -35,7 +35,7 @@ fn swapped_arguments_change_nothing_and_the_first_hint_repairs_the_clone() {
     family
         .play(&format!("server 2\n{}\nsyncHSM all\nexit\ncompareHSM", steps(&log, "up to date")))
         .with_code(0);
-    assert_eq!(servers_with(&family, "7 newer"), [0, 1, 2, 3]);
+    assert_eq!(servers_with(&family, "newer"), [0, 1, 2, 3]);
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn the_second_hint_and_restore_put_back_the_older_state() {
 
         family.play(&format!("server 2\n{lines}\nsyncHSM all\nexit\ncompareHSM")).with_code(0);
 
-        assert_eq!(servers_with(&family, "7 notes"), [0, 1, 2, 3]);
+        assert_eq!(servers_with(&family, "notes"), [0, 1, 2, 3]);
     }
 }
 

@@ -10,7 +10,7 @@ use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::family::{Family, key_tool};
 use testutils::process::{Process, console, run};
 
-use super::direction::servers_with;
+use super::direction::{servers_with, steps};
 
 const MIRROR: &str = "server 0\nsyncHSM all -delete";
 
@@ -27,7 +27,7 @@ fn the_clone_loses_a_leaver_and_a_second_run_changes_nothing() {
     let family = after_bob_has_left();
     let output = family.play("server 0\nsyncHSM all").with_code(0).stdout;
     assert!(
-        output.contains("User bob(CU): deleted on the source, and here only by syncHSM -delete"),
+        output.contains("User bob(CU): deleted on the source; syncHSM -delete repeats that deletion"),
         "{output}"
     );
     assert_eq!(servers_with(&family, "notes"), [2, 3]);
@@ -114,6 +114,70 @@ fn a_member_that_fails_the_dry_run_keeps_the_user_on_its_fellows_too() {
         output.contains("not deleted: User bob(CU): server 2 of its cluster keeps the user")
     };
     assert!((0..6).any(keeps_user));
+}
+
+#[test]
+fn a_source_that_dies_after_a_rotation_leaves_the_clone_one_of_the_two_keys() {
+    let mut outcomes = Vec::new();
+    for requests in 0..8 {
+        let script = format!(
+            "#! setup createUser CU bob crypto123\n#! setup loginHSM CU bob crypto123\n\
+             #! setup genSymKey -t 31 -s 32 -l old\n#! clone 1\n\
+             #! setup genSymKey -t 31 -s 32 -l new\n#! setup deleteKey -k 6\n\
+             loginHSM CO admin password1\nserver 0\n#! server 0 dies after {requests}\nsyncHSM all -delete\n\
+             server 1\nlistKeys\n"
+        );
+        let output = run(&mut console(&["--yes", "--dev", "1"]), &script).stdout;
+        let (_, listed) = output.rsplit_once("listKeys").expect(&output);
+        outcomes.push([listed.contains("old"), listed.contains("new")]);
+    }
+    assert!(!outcomes.contains(&[false, false]), "{outcomes:?}");
+    assert_eq!([outcomes[0], outcomes[7]], [[true, false], [false, true]]);
+}
+
+#[test]
+fn a_key_that_a_drill_has_restored_follows_its_later_deletion() {
+    let family = Family::start();
+    key_tool(&family.clusters[1].config(), "bob", "deleteKey -k 7").with_code(0);
+    family.play("server 0\nsyncHSM all -restore").with_code(0);
+    key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
+    family.administer(0, "deleteUser CU bob").with_code(0);
+
+    for _ in 0..2 {
+        family.play(&format!("{MIRROR}\nexit\ncompareHSM")).with_code(0);
+    }
+}
+
+#[test]
+fn a_source_that_is_behind_its_cluster_names_the_one_repair() {
+    for (login, missed) in [
+        ("CO admin", "createUser CU carol crypto123"),
+        ("CO admin", "changePswd CU bob crypto456"),
+        ("CU bob", "shareKey 7 alice 1"),
+    ] {
+        for mirror in [MIRROR, "server 0\nsyncHSM 2\nsyncHSM 3"] {
+            let family = Family::start();
+            let password = if login == "CO admin" { CO_PASSWORD } else { "crypto123" };
+            family.play_on(0, &format!("{login} {password}"), &format!("server 1\n{missed}")).with_code(0);
+
+            let behind = family.play(mirror).with_code(4);
+
+            assert!(
+                !behind.stdout.contains("syncHSM success") && !behind.stdout.contains("syncUser"),
+                "{missed}"
+            );
+            family.play(&format!("server 0\n{}", steps(&behind.stderr, "up to date"))).with_code(0);
+            family.play(&format!("{mirror}\nexit\ncompareHSM")).with_code(0);
+        }
+    }
+}
+
+#[test]
+fn a_night_with_nothing_to_do_writes_nothing_to_standard_error() {
+    let family = after_bob_has_left();
+    family.play(MIRROR).with_code(0);
+
+    assert_eq!(family.play(&format!("{MIRROR}\nexit\ncompareHSM")).with_code(0).stderr, "");
 }
 
 #[test]

@@ -62,7 +62,7 @@ fn sync_hsm_leaves_newer_credentials_and_copies_the_rest() {
     let output = family.play("server 0\nsyncHSM all").with_code(4).stdout;
 
     assert!(
-        output.contains("the destination has newer credentials, which only syncUser replaces"),
+        output.contains("the destination has newer credentials, which the source has missed"),
         "{output}"
     );
     assert_eq!(servers_with_new_password(&family), [1]);

@@ -148,7 +148,7 @@ fn a_preco_who_becomes_a_co_during_the_prompt_is_not_copied() {
 }
 
 #[test]
-fn the_first_copy_is_inserted_with_a_warning_if_the_source_is_lost() {
+fn nothing_is_copied_if_the_source_is_lost_during_the_prompt() {
     for change in [OF_USER, Change { diverge: "setAttribute 6 260 0", ..OF_KEY }] {
         let stage = Stage::new();
         let mut copying = stage.at_confirmation(&change, change.copy);
@@ -156,9 +156,8 @@ fn the_first_copy_is_inserted_with_a_warning_if_the_source_is_lost() {
             .with_code(0);
         copying.send("y\n");
 
-        let log = copying.end().with_code(0).stderr;
-        assert!(log.contains("from before the confirmation"), "{log}");
-        stage.play(ADMIN, "compareHSM").with_code(0);
+        assert_ne!(copying.end().code, Some(0));
+        stage.play(ADMIN, "compareHSM").with_code(4);
     }
 }
 

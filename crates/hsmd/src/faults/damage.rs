@@ -34,15 +34,15 @@ pub(crate) fn is_counted(terms: &Terms) -> bool {
 /// Returns whether a `hangs up after N` that is due may close the connection after the response to this request.
 ///
 /// After their prompt, `syncUser` and `syncKey` extract the user or key again, in a request that is not counted.
-/// Likewise, `setAttribute` may first read the key and its users, and `syncHSM` asks servers that it does not address
-/// for their past. The author of a transcript cannot see these requests, so the fault waits for a later request.
+/// Likewise, commands read users and keys to check their result or to give a hint, and `syncHSM` asks the members that
+/// it does not address. The author of a transcript cannot see these requests, so the fault waits for a later request.
 pub(crate) fn may_close_after(request: &Request, terms: &Terms) -> bool {
-    use Request::{ExtractKey, ExtractUser, InspectKey, ListObstacles, ListUsers, RecallPast};
-    is_counted(terms)
-        || !matches!(
-            request,
-            ExtractUser(_) | ExtractKey(_) | InspectKey(_) | ListUsers(_) | ListObstacles(_) | RecallPast(_)
-        )
+    use Request::{
+        ExtractKey, ExtractUser, InspectKey, ListObstacles, ListUsers, PrintKeys, PrintUsers, RecallPast,
+    };
+    let is_about_users = matches!(request, ExtractUser(_) | ListUsers(_) | PrintUsers(_) | ListObstacles(_));
+    let is_about_keys = matches!(request, ExtractKey(_) | InspectKey(_) | PrintKeys(_) | RecallPast(_));
+    is_counted(terms) || !(is_about_users || is_about_keys)
 }
 
 /// Returns whether the fault closes the connection before the request is executed. If the fault is a stall,

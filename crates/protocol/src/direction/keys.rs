@@ -49,14 +49,12 @@ impl Evidence {
         }
         let own = self.insertions(key, holder);
         let joined = own.clone().joined(&tombstone);
-        // Between clusters, only a restoration counts, because earlier releases have made a dot for every copy.
-        let unseen = joined.open_by_copy();
         // Earlier releases have not marked their restorations, and their tombstones do not tell one deletion from
         // another. So a key that exists although its own record has the whole of such a tombstone may be restored.
         let may_be_restored = own.is_open() && own == joined && tombstone.latest_deletion() == 0;
-        if unseen.latest_stamp() > tombstone.latest_deletion() {
+        if own.is_restored_after(&tombstone) {
             Fate::Alive
-        } else if unseen.is_open() || may_be_restored {
+        } else if may_be_restored {
             Fate::Unknown
         } else {
             Fate::Deleted
@@ -99,9 +97,8 @@ impl Evidence {
                 _ => {}
             }
         }
-        planned.forwards = original
-            .filter(|_| restoring == Restoring::Nothing)
-            .map(|original| self.forwards(key, original, route));
+        planned.forwards = (restoring == Restoring::Nothing)
+            .then(|| original.map_or_default(|original| self.forwards(key, original, route)));
 
         let mut plan = KeyPlan { planned, held_back, ..KeyPlan::default() };
         if let Some((original, present)) = original.zip(present) {
@@ -117,7 +114,7 @@ impl Evidence {
     ///
     /// # Errors
     ///
-    /// Fails if the deletion has not seen a restoration of the destination's key, although it may be the later one.
+    /// Fails if the destination's key may have been restored after the deletion.
     pub fn key_deletion(&self, key: KeyRef, route: Route) -> Result<Option<usize>, Objection> {
         let members = self.members([route.source]);
         let fates =
@@ -126,9 +123,7 @@ impl Evidence {
 
         // The destination checks the proof of one member, and that member may have missed a restoration.
         let insertions = self.insertions(key, route.destination);
-        let proves = |past: &KeyPast| {
-            !past.copies.is_open() && !insertions.clone().joined(&past.copies).open_by_copy().is_open()
-        };
+        let proves = |past: &KeyPast| !past.copies.is_open() && !insertions.is_restored_after(&past.copies);
         let provers = members.filter(|(_, past)| past.key(key).is_some_and(proves));
         let prover = provers.map(|(number, _)| number).max_by_key(|number| *number == route.source);
         prover

@@ -5,8 +5,8 @@
 //! for a right of a key. Three facts tell the two apart:
 //!
 //! * A user has a [`Life`]. A deletion *covers* the same identity with an earlier stamp.
-//! * A deleted key leaves a tombstone. That covers the key, unless the key has a restoration that the tombstone has not
-//!   seen.
+//! * A deleted key leaves a tombstone. That covers the key, unless the key has a later restoration that the tombstone
+//!   has not seen.
 //! * A withdrawal of a right leaves a [dot](super::dots), and copies carry the dots of their source.
 //!
 //! [`RecallPast`] asks an HSM for these facts. [`Evidence`] has the answers of all HSMs, and is the only place that

@@ -74,19 +74,29 @@ pub(in crate::tools::cmu) fn kept_repairs(
         let ahead = plan.destination;
         let keys = BTreeSet::from_iter(plan.kept.keys().copied().filter(|key| named.insert(*key)));
         if !keys.is_empty() {
-            let steps = Steps::new(session).on_server(ahead, format!("syncHSM {source} keys")).text();
-            hints.push(format!(
-                "Server {ahead} is ahead of server {source} in {}.\nTo bring server {source} up to date: {steps}",
-                describe(&keys)
+            hints.push(ahead_hint(
+                session,
+                [ahead, source],
+                &describe(&keys),
+                format!("syncHSM {source} keys"),
             ));
         }
     }
 
     // If the source is behind its own cluster in a key, nobody can mean to spread the source's version.
-    named.retain(|key| fellows.iter().all(|plan| !plan.kept.contains_key(key)));
+    let held_rights = |plan: &CopyPlan, is_source_behind| {
+        let held =
+            plan.held_back().filter(|(_, it)| it.right.is_some() && it.is_source_behind == is_source_behind);
+        BTreeSet::from_iter(held.flat_map(|(items, _)| items.keys()).copied())
+    };
+    let mut outdated = BTreeSet::from_iter(plans.iter().flat_map(|plan| held_rights(plan, true)));
+    outdated.extend(fellows.iter().flat_map(|plan| plan.kept.keys()));
     let exact_copies = others.iter().flat_map(|plan| {
-        let keys = plan.kept.keys().filter(|key| named.contains(key));
-        keys.map(|key| format!("syncKey {key} {}", plan.destination))
+        let mut keys = held_rights(plan, false);
+        keys.extend(plan.kept.keys());
+        keys.into_iter()
+            .filter(|key| !outdated.contains(key))
+            .map(|key| format!("syncKey {key} {}", plan.destination))
     });
     let mut lines = Vec::from_iter(exact_copies);
     let rest = if lines.len() > MAX_NAMED { ", begin like this" } else { "" };
@@ -96,6 +106,42 @@ pub(in crate::tools::cmu) fn kept_repairs(
         hints.push(format!("If you mean to put back the state of server {source}{rest}: {}", steps.text()));
     }
     hints
+}
+
+/// Returns how to give the source what it has missed in its own cluster. `missed` has each member that is ahead, with
+/// the users and keys concerned. The keys that `plans` keep have [their own hint](kept_repairs).
+pub(in crate::tools::cmu) fn catching_up(
+    session: &Session<'_>,
+    source: usize,
+    missed: &[(usize, Vec<Items>)],
+    plans: &[CopyPlan],
+) -> Vec<String> {
+    let mut named_users = BTreeSet::new();
+    let mut named_keys = BTreeSet::from_iter(plans.iter().flat_map(|plan| plan.kept.keys()));
+    let mut hints = Vec::new();
+    for (member, items) in missed {
+        let users = items.iter().flat_map(Items::users).filter(|name| named_users.insert(*name));
+        let keys = items.iter().flat_map(Items::keys).filter(|handle| named_keys.insert(*handle));
+        let items = [Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
+        let items = Items::merged(items.iter());
+        if !items.is_empty() {
+            let line = format!("syncHSM {source}");
+            hints.push(ahead_hint(
+                session,
+                [*member, source],
+                &format_lists(&items, &Labels::default()),
+                line,
+            ));
+        }
+    }
+    hints
+}
+
+fn ahead_hint(session: &Session<'_>, [ahead, source]: [usize; 2], items: &str, line: String) -> String {
+    format!(
+        "Server {ahead} is ahead of server {source} in {items}.\nTo bring server {source} up to date: {}",
+        Steps::new(session).on_server(ahead, line).text()
+    )
 }
 
 /// Returns the two repairs of users whom `witness` may have deleted, or `None` for keys.
@@ -113,13 +159,13 @@ fn both_ways(session: &Session<'_>, items: &Items, source: usize, witness: usize
     ))
 }
 
-/// Returns how to give back what other clusters have deleted or withdrawn. While the source is behind, there is no such
-/// hint, because the copy would also give back what the source's own cluster has deleted.
+/// Returns how to give back the users and keys that other clusters have deleted. While the source is behind, there is no
+/// such hint, because the copy would also give back what the source's own cluster has deleted.
 pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[CopyPlan]) -> Option<String> {
     if plans.iter().flat_map(CopyPlan::held_back).any(|(_, held_back)| held_back.is_source_behind) {
         return None;
     }
-    let holding_back = plans.iter().filter(|plan| plan.held_back().next().is_some());
+    let holding_back = plans.iter().filter(|plan| plan.held_back().any(|(_, it)| it.right.is_none()));
     let destinations: BTreeSet<_> = holding_back.map(|plan| plan.destination).collect();
     let restore =
         |steps: Steps, number: &usize| steps.on_server(source, format!("syncHSM {number} -restore"));

@@ -6,14 +6,15 @@
 
 use serde_json::Value;
 
-use crate::tools::cmu::advice::direction::{kept_repairs, source_repairs};
+use crate::tools::cmu::advice::direction::{catching_up, kept_repairs, source_repairs};
 use crate::tools::cmu::advice::sharing::for_ended_quorum;
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
-    CopyPlan, Deleting, Inventories, Labels, Name, Selection, Wanted, fetch_inventories, format_preview,
-    keep_clusters_whole, plan_all, warn_before_plan, warn_of_locked_cos, warn_of_renumbered_users,
+    CopyPlan, Deleting, Inventories, Items, Labels, Name, Selection, Wanted, fetch_inventories,
+    format_preview, keep_clusters_whole, missed_by_source, plan_all, warn_before_plan, warn_of_locked_cos,
+    warn_of_renumbered_users,
 };
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
@@ -55,7 +56,8 @@ With -delete, the destination also loses the users and keys that the source's cl
 never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
 
 Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
-additional users and keys on it count only if -delete had to leave them.",
+additional users and keys on it count only if -delete had to leave them. After a copy to another cluster, the exit code
+is also 4 if the selected server is behind a member of its own cluster.",
     example: "syncHSM all",
     successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertKeys>().in_server_mode()),
@@ -109,7 +111,8 @@ impl Action for SyncHsm {
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
         let wanted =
             Wanted { selection: Selection::Everything, restoring: self.restoring, deleting: self.deleting };
-        let mut sync = SyncRun { session, source, scope, wanted, covered_users: Vec::new() };
+        let mut sync =
+            SyncRun { session, source, scope, wanted, covered_users: Vec::new(), missed: Vec::new() };
 
         let inventories = sync.compare_servers()?;
         sync.wanted.selection = self.selection(sync.session, &inventories, source)?;
@@ -219,6 +222,8 @@ struct SyncRun<'a, 'b> {
     /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
     /// command copies only keys.
     covered_users: Vec<Name>,
+    /// Each member that was ahead of the source at the last comparison, with the users and keys concerned.
+    missed: Vec<(usize, Vec<Items>)>,
 }
 
 impl SyncRun<'_, '_> {
@@ -249,9 +254,10 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    /// Returns a plan for each destination that has been compared.
+    /// Returns a plan for each destination that has been compared, and notes what the source has missed.
     fn plans(&mut self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
+        self.missed = missed_by_source(inventories, from, &self.wanted.selection);
         plan_all(self.session, inventories, from, &self.wanted)
     }
 
@@ -395,16 +401,23 @@ impl SyncRun<'_, '_> {
                 .record_data(result.destination, json_data(result, remaining, self.wanted.deleting));
         }
 
+        for (member, _) in &self.missed {
+            self.session.tally.note_differences();
+            text.push_str(&format!(
+                "Compared: server {} is behind server {member} of its cluster\n",
+                self.source
+            ));
+        }
+
         let all_match = are_all_compared && !self.session.tally.has_differences();
         if all_match {
             text.push_str("syncHSM success\n");
         }
         self.session.console.print(&text);
-        for repairs in [source_repairs, kept_repairs] {
-            for hint in repairs(self.session, self.source, remaining_plans, &Labels::default()) {
-                self.session.console.hint(&hint);
-            }
-        }
+        let mut hints = catching_up(self.session, self.source, &self.missed, remaining_plans);
+        hints.extend(source_repairs(self.session, self.source, remaining_plans, &Labels::default()));
+        hints.extend(kept_repairs(self.session, self.source, remaining_plans, &Labels::default()));
+        hints.iter().for_each(|hint| self.session.console.hint(hint));
         self.warn_of_servers_left_behind(results);
         warn_of_unlisted(self.session, "Not synchronized");
         if all_match { Ok(()) } else { Err(Stop::Different) }

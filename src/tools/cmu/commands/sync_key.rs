@@ -1,7 +1,7 @@
 //! The `syncKey` command.
 
 use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
-use crate::tools::cmu::compare::{warn_after_key_copy, warn_if_key_differs};
+use crate::tools::cmu::compare::{check_copied_key, warn_after_key_copy};
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
@@ -22,7 +22,8 @@ Copies a key from the selected server to another one, with its handle, attribute
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
 differs, the command prompts before replacing it.
 
-The other HSMs of the destination's cluster get the key only later, by replication.
+The other HSMs of the destination's cluster get the key only later, by replication. The exit code is 4 if the
+destination keeps a part of its own version, such as a trust that only a CO can withdraw.
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
@@ -44,16 +45,16 @@ impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
         let inserted = copy_and_report(session, route, &*self)?;
-        warn_if_key_differs(session, route.source, route.destination, self.handle, &inserted);
+        let result = check_copied_key(session, route.source, route.destination, self.handle, &inserted);
         warn_after_key_copy(session, route.source, route.destination, self.handle);
 
         let copied = match inserted {
             InsertOutcome::Created(_) => CopiedKeys::AllNew,
             InsertOutcome::Replaced(_) => CopiedKeys::SomeReplaced,
-            InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => return Ok(()),
+            InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => return result,
         };
         note_after_copy(session, route.destination, copied, |number| self.repeat_line(number));
-        Ok(())
+        result
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

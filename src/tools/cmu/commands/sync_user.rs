@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
-use crate::tools::cmu::compare::{warn_if_user_stays_locked, warn_of_other_id};
+use crate::tools::cmu::compare::{check_copied_user, warn_of_other_id};
 use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_after_user_change};
 use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
@@ -26,7 +26,7 @@ transferred encrypted. The user's ID on the destination may differ. A CO must be
 
 If the user already exists there with different credentials, the command prompts before replacing them, and the user
 keeps their ID and keys. It says so if those credentials are the newer ones. This fails while the user is logged in
-there.",
+there. The exit code is 4 if the user stays locked out there, because an identical copy changes nothing.",
     example: "syncUser 3 1",
     successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertUser>().in_server_mode()),
@@ -52,11 +52,11 @@ impl Action for SyncUser {
             let user = UserRef::Id(id).find(&users).map_or(self.user, |row| UserRef::naming(row, &users));
             warn_of_other_id(session, &user, id, (route.destination, *inserted.id()));
         }
-        warn_if_user_stays_locked(session, route.source, route.destination, id, &inserted);
+        let result = check_copied_user(session, route.source, route.destination, id, &inserted);
         let is_replaced = matches!(inserted, InsertOutcome::Replaced(_));
         let change = if is_replaced { UserChange::NewCredentials } else { UserChange::Added };
         warn_after_user_change(session, route, &UserRef::Id(id), change);
-        Ok(())
+        result
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {

@@ -1,4 +1,4 @@
-//! Warns if the destination of `syncKey` or `syncUser` still differs from the source after it has accepted the copy.
+//! Finds out whether the destination of `syncKey` or `syncUser` still differs from the source after the copy.
 //! For `syncUser` and `syncHSM`, it also names a copy's other ID, and says how to keep the second factor of a CO who
 //! stays locked.
 
@@ -10,60 +10,63 @@ use super::{CopyPlan, Inventories, Name};
 use crate::tools::advice::{
     SECOND_FACTOR_OPTION, WHO_SIGNS, explain_remaining_differences, remaining_differences, stays_locked,
 };
-use crate::tools::cmu::Session;
+use crate::tools::cmu::{Session, Stop};
 use protocol::amendment::InspectKey;
 use protocol::key::KeyHandle;
 use protocol::masked::InsertOutcome;
 use protocol::user::{UserId, UserType};
 
-/// Warns if a key's copy differs from the original in its attributes or its M value, the number of approvals that its
+/// Fails if a key's copy differs from the original in its attributes or its M value, the number of approvals that its
 /// use requires.
-pub(in crate::tools::cmu) fn warn_if_key_differs(
+pub(in crate::tools::cmu) fn check_copied_key(
     session: &mut Session<'_>,
     source: usize,
     destination: usize,
     handle: KeyHandle,
     inserted: &InsertOutcome<KeyHandle>,
-) {
-    let Some(copier) = session.login_type(destination) else { return };
+) -> Result<(), Stop> {
+    let Some(copier) = session.login_type(destination) else { return Ok(()) };
     // The destination may keep some of its own values if a CU makes the copy, or if the copy replaces another version.
     // Any other copy equals the original, so the round trip that inspects both keys is skipped.
     let may_differ = copier == UserType::Cu || matches!(inserted, InsertOutcome::Replaced(_));
-    if !may_differ || !session.wants_diagnostics() {
-        return;
+    if !may_differ {
+        return Ok(());
     }
 
     let inspect = InspectKey { handle };
     let responses =
         session.without_fault_count(async |cluster| cluster.read(&[source, destination], inspect).await);
-    let Ok([Ok(original), Ok(copy)]) = <[_; 2]>::try_from(responses.unwrap_or_default()) else { return };
+    let Ok([Ok(original), Ok(copy)]) = <[_; 2]>::try_from(responses.unwrap_or_default()) else {
+        return Ok(());
+    };
     let original = original.into_parts();
     let copy = copy.into_parts();
-    let Some(differences) = remaining_differences(&original, &copy) else { return };
+    let Some(differences) = remaining_differences(&original, &copy) else { return Ok(()) };
 
     let source = format!("server {source}");
     let mut lines =
         vec![format!("Key {handle} on server {destination} still differs from {source}: {differences}")];
     lines.extend(explain_remaining_differences(&original, &copy, copier, &source));
     session.console.warn(&lines.join("\n"));
+    Err(still_different(session))
 }
 
-/// Warns if a user is locked out on the destination but not on the source, and the copy has left that so. This happens
+/// Fails if a user is locked out on the destination but not on the source, and the copy has left that so. This happens
 /// if the credentials are identical, because the destination then changes nothing. `id` is the user's ID on the source.
-pub(in crate::tools::cmu) fn warn_if_user_stays_locked(
+pub(in crate::tools::cmu) fn check_copied_user(
     session: &mut Session<'_>,
     source: usize,
     destination: usize,
     id: UserId,
     inserted: &InsertOutcome<UserId>,
-) {
+) -> Result<(), Stop> {
     // A user who was created or replaced is not locked.
-    if !matches!(inserted, InsertOutcome::Equal(_)) || !session.wants_diagnostics() {
-        return;
+    if !matches!(inserted, InsertOutcome::Equal(_)) {
+        return Ok(());
     }
 
-    let Some([from, to]) = users_of_both(session, [source, destination]) else { return };
-    let Some(name) = from.name(id) else { return };
+    let Some([from, to]) = users_of_both(session, [source, destination]) else { return Ok(()) };
+    let Some(name) = from.name(id) else { return Ok(()) };
     if let (Some(original), Some(copy)) = (from.details(name), to.details(name))
         && stays_locked(original, copy)
     {
@@ -74,7 +77,14 @@ pub(in crate::tools::cmu) fn warn_if_user_stays_locked(
         if to.is_co_with_second_factor(name) {
             warn_of_second_factor(session, name);
         }
+        return Err(still_different(session));
     }
+    Ok(())
+}
+
+fn still_different(session: &mut Session<'_>) -> Stop {
+    session.tally.note_differences();
+    Stop::Different
 }
 
 /// Names the ID of a user's copy, which is not the original's, because scripts share keys by ID.

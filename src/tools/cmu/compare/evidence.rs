@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::differing_keys::visit_differing_keys;
+use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::{Session, Stop};
@@ -17,7 +18,7 @@ use protocol::direction::{Evidence, MAX_RECALLED, Past, RecallPast};
 /// The requests do not count toward an injected fault, because they are sent only if something differs.
 pub(super) fn fetch_evidence(
     session: &mut Session<'_>,
-    compared: &[Inventory],
+    Inventories { compared, fellows, .. }: &Inventories,
 ) -> Result<(Evidence, Vec<(usize, ServerError)>), Stop> {
     let is_compared = |number: &usize| compared.iter().any(|inventory| inventory.number == *number);
     let mut evidence = Evidence::default();
@@ -33,7 +34,7 @@ pub(super) fn fetch_evidence(
     let next = |past: &Past| {
         (!past.remaining.is_empty()).then(|| RecallPast { users: Vec::new(), keys: past.remaining.clone() })
     };
-    for request in requests(&Vec::from_iter(compared)) {
+    for request in requests(&Vec::from_iter(compared.iter().chain(fellows))) {
         let scope: Vec<_> = witnesses.iter().map(|(number, _)| *number).collect();
         let responses =
             session.without_fault_count(async |cluster| cluster.read_pages(&scope, request, next).await)?;

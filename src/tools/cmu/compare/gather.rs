@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use super::evidence::fetch_evidence;
 use super::inventory::{Inventory, Name};
+use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::{Session, Stop};
-use client::cluster::{PreparedRequest, ServerError};
+use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use protocol::Refusal;
 use protocol::compare::{KeyFingerprints, PrintKeys, PrintUsers};
 use protocol::direction::Evidence;
@@ -19,6 +20,9 @@ use protocol::user::UserType;
 pub(in crate::tools::cmu) struct Inventories {
     /// The contents of the servers of one clone family, in server order.
     pub(in crate::tools::cmu) compared: Vec<Inventory>,
+    /// The contents of the other members of the source's cluster, if the comparison has another cluster, too. They only
+    /// show whether the source is behind.
+    pub(super) fellows: Vec<Inventory>,
     /// The servers that were not compared, each with the reason.
     pub(in crate::tools::cmu) missing: Vec<(usize, NotCompared)>,
     /// The logged-in user, if that is a CU. Only this user's keys are compared.
@@ -84,11 +88,13 @@ pub(in crate::tools::cmu) fn fetch_inventories(
     let mut inventories = Inventories {
         compared: found.into_values().collect(),
         missing: missing.into_iter().map(|(number, failure)| (number, failure.into())).collect(),
+        fellows: Vec::new(),
         crypto_user: None,
         evidence: Evidence::default(),
     };
     limit_to_one_crypto_user(session, &mut inventories, source);
-    let (evidence, failures) = fetch_evidence(session, &inventories.compared)?;
+    inventories.fellows = fetch_fellows(session, scope, source, inventories.crypto_user.as_ref())?;
+    let (evidence, failures) = fetch_evidence(session, &inventories)?;
     inventories.evidence = evidence;
     for (number, failure) in failures {
         session.tally.failed(number, &failure);
@@ -97,6 +103,37 @@ pub(in crate::tools::cmu) fn fetch_inventories(
     }
     inventories.missing.sort_by_key(|(number, _)| *number);
     Ok(inventories)
+}
+
+/// Fetches the contents of the members of the source's cluster that are outside `scope`, if `scope` has a server of
+/// another cluster. The command does not address these members, so their failures and injected faults do not count.
+fn fetch_fellows(
+    session: &mut Session<'_>,
+    scope: &[usize],
+    source: Option<usize>,
+    crypto_user: Option<&Name>,
+) -> Result<Vec<Inventory>, Stop> {
+    let has_source = |members: &Vec<usize>| source.is_some_and(|source| members.contains(&source));
+    let mut members = session.clusters().into_iter().find(has_source).unwrap_or_default();
+    if scope.iter().all(|number| members.contains(number)) {
+        return Ok(Vec::new());
+    }
+    members.retain(|number| !scope.contains(number) && current_user(session, *number).is_some());
+
+    let (members, users): (Vec<_>, Vec<_>) =
+        session.replies_without_fault_count(&members, PrintUsers).into_iter().unzip();
+    let first = PrintKeys { after: None };
+    let keys =
+        session.without_fault_count(async |cluster| cluster.read_pages(&members, first, next_page).await)?;
+    let inventory = |((number, users), pages): ((_, _), ServerResult<_>)| {
+        let mut inventory = Inventory::new(number, users);
+        inventory.add_keys(pages.ok()?);
+        if let Some(owner) = crypto_user {
+            inventory.keep_keys_of(owner);
+        }
+        Some(inventory)
+    };
+    Ok(members.into_iter().zip(users).zip(keys).filter_map(inventory).collect())
 }
 
 /// A CU sees only their own keys. If a CU is logged in on any server, the comparison is limited to that CU's keys on
@@ -147,22 +184,11 @@ fn add_keys(
     found: &mut BTreeMap<usize, Inventory>,
 ) -> Result<Vec<(usize, ServerError)>, Stop> {
     let scope: Vec<_> = found.keys().copied().collect();
-    let next_request = |page: &KeyFingerprints| {
-        if page.is_last {
-            return None;
-        }
-        Some(PrintKeys { after: Some(page.keys.last()?.handle) })
-    };
     let mut failed = Vec::new();
-    let responses = session.query_pages(&scope, PrintKeys { after: None }, next_request)?;
+    let responses = session.query_pages(&scope, PrintKeys { after: None }, next_page)?;
     for (number, response) in scope.into_iter().zip(responses) {
         match (found.get_mut(&number), response) {
-            (Some(inventory), Ok(pages)) => {
-                for page in pages {
-                    inventory.unordered.extend(page.unordered);
-                    inventory.keys.0.push(page.keys);
-                }
-            }
+            (Some(inventory), Ok(pages)) => inventory.add_keys(pages),
             (_, Err(failure)) => {
                 found.remove(&number);
                 failed.push((number, failure));
@@ -171,4 +197,9 @@ fn add_keys(
         }
     }
     Ok(failed)
+}
+
+fn next_page(page: &KeyFingerprints) -> Option<PrintKeys> {
+    let last = page.keys.last().filter(|_| !page.is_last)?;
+    Some(PrintKeys { after: Some(last.handle) })
 }

@@ -9,7 +9,7 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use crate::ui::sanitize::shown;
-use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
+use protocol::compare::{KeyFingerprint, KeyFingerprints, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::direction::Account;
 use protocol::key::KeyHandle;
 use protocol::user::{UserId, UserType};
@@ -98,6 +98,13 @@ impl Inventory {
         let users = users.into_iter().filter(|user| user.user_type != UserType::Au);
         let users = users.map(|user| (name(&user), user)).collect();
         Self { number, family, users, keys: KeyPages::default(), unordered: BTreeSet::new(), names }
+    }
+
+    pub(super) fn add_keys(&mut self, pages: Vec<KeyFingerprints>) {
+        for page in pages {
+            self.unordered.extend(page.unordered);
+            self.keys.0.push(page.keys);
+        }
     }
 
     /// Returns whether users can be compared. The HSM reveals more than their names only to a CO.

@@ -23,8 +23,7 @@ mod recent_users;
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
 pub(super) use copy_result::{
-    warn_if_key_differs, warn_if_user_stays_locked, warn_of_locked_cos, warn_of_other_id,
-    warn_of_renumbered_users,
+    check_copied_key, check_copied_user, warn_of_locked_cos, warn_of_other_id, warn_of_renumbered_users,
 };
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
@@ -33,7 +32,7 @@ pub(super) use labels::Labels;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{
     CAN_LOG_IN, CopyPlan, Deleting, HeldBack, Items, Selection, SkipReason, Skipped, Wanted,
-    keep_clusters_whole, plan_all,
+    keep_clusters_whole, missed_by_source, plan_all,
 };
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;

@@ -20,12 +20,25 @@ pub(super) struct Deletions {
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
 }
 
+/// When a key is deleted; see [`CopyPlan::deleted_first`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Phase {
+    BeforeCopies,
+    AfterCopies,
+}
+
 /// The deletions of some plans, in progress.
 pub(super) struct Deleter<'a> {
     plans: &'a [CopyPlan],
     control: &'a Control<'a>,
     /// The result of each plan that has deletions, by its destination.
-    results: BTreeMap<usize, Deletions>,
+    pub(super) results: BTreeMap<usize, Deletions>,
+}
+
+impl Phase {
+    fn includes(self, plan: &CopyPlan, key: &KeyRef) -> bool {
+        plan.deleted_first.contains(&key.handle) == (self == Self::BeforeCopies)
+    }
 }
 
 impl<'a> Deleter<'a> {
@@ -38,9 +51,17 @@ impl<'a> Deleter<'a> {
         }
     }
 
-    pub(super) async fn delete_keys(&mut self, cluster: &mut Cluster) -> Result<(), PrepareError> {
+    pub(super) async fn delete_keys(
+        &mut self,
+        cluster: &mut Cluster,
+        phase: Phase,
+    ) -> Result<(), PrepareError> {
         let mut by_prover = BTreeMap::<usize, BTreeSet<KeyRef>>::new();
-        for (key, prover) in self.plans.iter().flat_map(|plan| &plan.deleted_keys) {
+        for (key, prover) in self
+            .plans
+            .iter()
+            .flat_map(|plan| plan.deleted_keys.iter().filter(|(key, _)| phase.includes(plan, key)))
+        {
             by_prover.entry(*prover).or_default().insert(*key);
         }
         for (prover, keys) in by_prover {
@@ -50,11 +71,11 @@ impl<'a> Deleter<'a> {
                 match cluster.read(&[prover], ProveDeletions { keys }).await?.pop() {
                     Some(Ok(DeletionProof { object, count })) => {
                         let proven: Vec<_> = remaining.drain(..count.clamp(1, remaining.len())).collect();
-                        self.delete_proven(cluster, &object, self.wanted(&proven, prover)).await?;
+                        self.delete_proven(cluster, &object, self.wanted(&proven, prover, phase)).await?;
                     }
                     Some(Err(error)) => {
                         let reason = format!("server {prover} has not proved the deletion: {error}");
-                        for (number, keys) in self.wanted(&std::mem::take(&mut remaining), prover) {
+                        for (number, keys) in self.wanted(&std::mem::take(&mut remaining), prover, phase) {
                             keys.iter().for_each(|key| self.fail_key(number, key, reason.clone()));
                         }
                     }
@@ -65,19 +86,19 @@ impl<'a> Deleter<'a> {
         Ok(())
     }
 
-    /// Returns whether any key that a plan deletes is still there.
+    /// Returns whether any key that a plan deletes before its copies is still there.
     pub(super) fn has_left_keys(&self, plan: &CopyPlan) -> bool {
         self.results
             .get(&plan.destination)
-            .is_some_and(|result| result.deleted.keys < plan.deleted_keys.len())
+            .is_some_and(|result| result.deleted.keys < plan.deleted_first.len())
     }
 
-    /// Deletes each user on all planned members of a cluster, or on none. Returns the results of all deletions.
+    /// Deletes each user on all planned members of a cluster, or on none.
     pub(super) async fn delete_users(
-        mut self,
+        &mut self,
         cluster: &mut Cluster,
         clusters: &[Vec<usize>],
-    ) -> Result<BTreeMap<usize, Deletions>, PrepareError> {
+    ) -> Result<(), PrepareError> {
         for members in clusters {
             let plans: Vec<_> =
                 self.plans.iter().filter(|plan| members.contains(&plan.destination)).collect();
@@ -88,13 +109,15 @@ impl<'a> Deleter<'a> {
                 }
             }
         }
-        Ok(self.results)
+        Ok(())
     }
 
     /// Returns those of `keys` that each destination is to delete on the proof of `prover`.
-    fn wanted(&self, keys: &[KeyRef], prover: usize) -> Vec<(usize, Vec<KeyRef>)> {
+    fn wanted(&self, keys: &[KeyRef], prover: usize, phase: Phase) -> Vec<(usize, Vec<KeyRef>)> {
         let of_plan = |plan: &CopyPlan| {
-            let is_planned = |key: &&KeyRef| plan.deleted_keys.binary_search(&(**key, prover)).is_ok();
+            let is_planned = |key: &&KeyRef| {
+                phase.includes(plan, key) && plan.deleted_keys.binary_search(&(**key, prover)).is_ok()
+            };
             (plan.destination, Vec::from_iter(keys.iter().filter(is_planned).copied()))
         };
         self.plans.iter().map(of_plan).filter(|(_, keys)| !keys.is_empty()).collect()

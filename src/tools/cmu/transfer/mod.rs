@@ -21,7 +21,7 @@ use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::user::UserId;
 
-use deleting::{Deleter, Deletions};
+use deleting::{Deleter, Deletions, Phase};
 pub(super) use progress::TransferProgress;
 
 /// The result of the copies to one server.
@@ -120,7 +120,7 @@ pub(super) async fn execute_plans(
     let control =
         Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|count| progress.add(count) };
     let mut deleter = Deleter::new(plans, &control);
-    deleter.delete_keys(cluster).await?;
+    deleter.delete_keys(cluster, Phase::BeforeCopies).await?;
 
     let mut users: Vec<_> = plans.iter().map(user_copies).collect();
     for (plan, users) in plans.iter().zip(&mut users) {
@@ -150,10 +150,14 @@ pub(super) async fn execute_plans(
             copy::<Keys>(cluster, source, &mut keys, batches(key_sizes(plans)), &control).await?;
     }
 
-    // Users go last, because the copies may give a key's quorum the users who replace them.
-    let mut deletions = deleter.delete_users(cluster, clusters).await?;
+    // Without the source, a destination may lack the key that replaces a deleted one.
+    if source_failure.is_none() {
+        deleter.delete_keys(cluster, Phase::AfterCopies).await?;
+        // Users go last, because the copies may give a key's quorum the users who replace them.
+        deleter.delete_users(cluster, clusters).await?;
+    }
     let results = plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| TransferResult {
-        deletions: deletions.remove(&plan.destination),
+        deletions: deleter.results.remove(&plan.destination),
         ..TransferResult::from_results(plan, users, keys)
     });
     Ok((results.collect(), source_failure))

@@ -88,7 +88,7 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
         // The tally has recorded the comparison as a success, but nothing has been copied yet. In case the next step
         // fails, record the destination as unchanged, as after a dry run.
         session.tally.accepted(route.destination);
-        let object = route.extract_again(session, command)?.unwrap_or(object);
+        let object = route.extract_again(session, command)?;
         inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
     }
 
@@ -146,29 +146,20 @@ impl CopyRoute {
             .collect()
     }
 
-    /// Extracts the object again after the prompt, during which another client may have changed it. If the source does
-    /// not respond, warns and returns `None`. This does not reconnect, so the source is still the same HSM.
+    /// Extracts the object again after the prompt, during which another client may have changed it. This does not
+    /// reconnect, so the source is still the same HSM.
     fn extract_again<T: SyncCommand>(
         self,
         session: &mut Session<'_>,
         command: &T,
-    ) -> Result<Option<MaskedObject>, Stop> {
+    ) -> Result<MaskedObject, Stop> {
         let extract = T::Kind::extract(&[command.id()]);
         let response =
             session.without_fault_count(async |cluster| cluster.read(&[self.source], extract).await)?.pop();
 
         match only_result(T::Kind::extracted(response.unwrap_or_else(not_sent), BATCH_SIZE)) {
-            Ok(object) => command.check_identity(session, self).map(|()| Some(object)),
-            Err(ServerError::NotReached(_) | ServerError::NoAnswer(_)) => {
-                session.console.warn(&format!(
-                    "Server {} has not responded, so {} copies its state from before the confirmation, which undoes \
-                     any change since; run compareHSM when it is back",
-                    self.source,
-                    command.command()
-                ));
-                Ok(None)
-            }
-            Err(failure @ (ServerError::Refused(_) | ServerError::Interrupted | ServerError::Limited)) => {
+            Ok(object) => command.check_identity(session, self).map(|()| object),
+            Err(failure) => {
                 session.tally.failed(self.source, &failure);
                 Err(self.report_failure(session, command, CopyPhase::Extract, &failure))
             }

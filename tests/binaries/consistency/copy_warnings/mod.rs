@@ -241,7 +241,7 @@ fn an_admins_key_replicate_names_what_it_has_replaced_and_other_credentials() {
 #[test]
 fn a_repeated_copy_warns_again_and_the_advised_copy_by_a_co_ends_the_difference() {
     let family = after(&[Officer(EAST, TRUST)]);
-    let repeated = copy(&family, Owner, "syncKey 6 2\nsyncKey 6 2").with_code(0);
+    let repeated = copy(&family, Owner, "syncKey 6 2\nsyncKey 6 2").with_code(4);
     assert!(repeated.stdout.contains("and identical"), "{}", repeated.stdout);
     assert_eq!(repeated.stderr.matches("trusted is false").count(), 2, "{}", repeated.stderr);
 
@@ -359,10 +359,14 @@ fn check(cases: &[Case]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
-/// Makes a copy that succeeds, and returns its standard error, without what `syncHSM` shows before its prompt.
+/// Makes a copy that is accepted, and returns its standard error, without what `syncHSM` shows before its prompt.
 /// The note on replication is left out, too, because `kept_shares` tests it.
 fn warnings(family: &Family, role: Role, command: &str) -> String {
-    let log = family.clusters[1].as_documented(&copy(family, role, command).with_code(0).stderr);
+    let copied = copy(family, role, command);
+    // The console fails if the named server itself still differs.
+    let is_left = |text| copied.stderr.contains(text) && !command.contains(" replicate ");
+    let code = if is_left("still differs") || is_left("is still locked") { 4 } else { 0 };
+    let log = family.clusters[1].as_documented(&copied.with_code(code).stderr);
     let is_preview =
         |line: &str| ["The servers form", "Plan for", "  "].iter().any(|start| line.starts_with(start));
     let is_note = |line: &str| {

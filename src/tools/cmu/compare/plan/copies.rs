@@ -54,7 +54,13 @@ impl Planner<'_> {
         let account = name.account();
         let terms = self.evidence.plan_user(&account, self.route, self.wanted.restoring);
         let is_outdated = present.is_some_and(|present| has_newer_credentials(present, details));
-        let outdated = || conflict("the destination has newer credentials, which only syncUser replaces");
+        let outdated = || {
+            conflict(if self.evidence.are_fellows(self.route.source, self.route.destination) {
+                "the destination has newer credentials, which the source has missed"
+            } else {
+                "the destination has newer credentials, which only syncUser replaces"
+            })
+        };
         let terms = terms.map_err(|objection| match self.held_back(None, objection) {
             // Even `-restore` would not copy this user.
             SkipReason::HeldBack(HeldBack { is_source_behind: false, .. }) if is_outdated => outdated(),

@@ -10,7 +10,8 @@ use crate::tools::cmu::Session;
 use client::cluster::{Peers, peers};
 use protocol::compare::KeyFingerprint;
 use protocol::direction::Objection;
-use protocol::key::KeyHandle;
+use protocol::key::{KeyHandle, MAX_KEYS};
+use protocol::masked::OnConflict;
 use protocol::mirror::RepeatUserDeletion;
 
 /// The decision about one object: its deletion, `None` if the source has not deleted it, or why it cannot be deleted.
@@ -43,6 +44,25 @@ impl Planner<'_> {
         obsolete
     }
 
+    /// Chooses the deletions that the planned copies need: those that free a handle or make room, and those of the keys
+    /// that a successor would inherit from her namesake.
+    pub(super) fn choose_first_deletions(&mut self) {
+        let Self { source, destination, plan, .. } = self;
+        let successors = BTreeSet::from_iter(plan.successors.keys().filter_map(|id| source.name(*id)));
+        let is_in_the_way = |handle: &KeyHandle| {
+            let users = |key| destination.owner(key).into_iter().chain(destination.shared_with(key));
+            source.keys.get(*handle).is_some()
+                || destination.keys.get(*handle).into_iter().flat_map(users).any(|it| successors.contains(it))
+        };
+        let (first, others): (Vec<_>, Vec<_>) =
+            plan.deleted_keys.iter().map(|(key, _)| key.handle).partition(is_in_the_way);
+
+        let added =
+            plan.keys.iter().filter(|(_, on_conflict, _)| *on_conflict == OnConflict::Compare).count();
+        let excess = destination.keys.len().saturating_add(added).saturating_sub(MAX_KEYS + first.len());
+        plan.deleted_first = first.into_iter().chain(others.into_iter().take(excess)).collect();
+    }
+
     /// `obsolete_keys` are deleted before the users.
     pub(super) fn plan_user_deletions(&mut self, obsolete_keys: &BTreeSet<KeyHandle>) {
         let Self { source, destination, .. } = *self;
@@ -65,7 +85,7 @@ impl Planner<'_> {
     fn key_deletion(&self, key: &KeyFingerprint) -> Decision<usize> {
         const REMEDY: &str = "its owner can delete it with deleteKey";
         let restored = |Objection { witness, .. }| {
-            format!("deleted on server {witness}, but also restored, so the direction is unknown: {REMEDY}")
+            format!("deleted on server {witness}, but perhaps restored since: {REMEDY}")
         };
         let Some(prover) = self.evidence.key_deletion(key.reference(), self.route).map_err(restored)? else {
             return Ok(None);

@@ -6,6 +6,7 @@
 
 mod copies;
 mod deletions;
+mod missed;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -24,6 +25,7 @@ use protocol::search::KeyRef;
 use protocol::user::UserId;
 
 pub(in crate::tools::cmu) use deletions::{CAN_LOG_IN, keep_clusters_whole};
+pub(in crate::tools::cmu) use missed::missed_by_source;
 
 /// What the operator wants a plan to do.
 #[derive(Clone, Debug)]
@@ -73,6 +75,9 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) successors: BTreeMap<UserId, Vec<KeyHandle>>,
     /// The keys to delete in handle order, each with the server that can prove its deletion.
     pub(in crate::tools::cmu) deleted_keys: Vec<(KeyRef, usize)>,
+    /// Those of these keys that must go before the copies. The others go afterwards, so that a destination never has
+    /// neither a rotated key nor its replacement.
+    pub(in crate::tools::cmu) deleted_first: BTreeSet<KeyHandle>,
     pub(in crate::tools::cmu) deleted_users: BTreeMap<Name, RepeatUserDeletion>,
     pub(in crate::tools::cmu) skipped: Vec<Skipped>,
 }
@@ -124,7 +129,9 @@ impl fmt::Display for SkipReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OnlyOnDestination => f.write_str("only on the destination, and not deleted"),
-            Self::DeletedOnSource => f.write_str("deleted on the source, and here only by syncHSM -delete"),
+            Self::DeletedOnSource => {
+                f.write_str("deleted on the source; syncHSM -delete repeats that deletion")
+            }
             Self::HeldBack(held_back) => held_back.fmt(f),
             Self::Kept(Kept::Right(right)) => {
                 write!(f, "{right} stays, because the source has not withdrawn it since its grant")
@@ -147,6 +154,8 @@ impl fmt::Display for HeldBack {
         }
         f.write_str(if self.is_source_behind && is_certain {
             ", which the source has missed"
+        } else if self.right.is_some() {
+            "; syncKey gives it back"
         } else {
             "; only syncHSM -restore gives it back"
         })
@@ -200,12 +209,13 @@ fn plan(
         && destination.shows_users()
         && matches!(wanted.selection, Selection::Everything | Selection::Users);
 
-    // This is also the order of execution. Deleted keys make room, and a user can go only after her keys.
+    // Deleted keys make room, and a user can go only after her keys.
     let obsolete_keys = planner.plan_key_deletions();
     if has_users {
         planner.plan_users();
     }
     planner.plan_keys();
+    planner.choose_first_deletions();
     if has_users {
         planner.plan_user_deletions(&obsolete_keys);
     }
