@@ -91,7 +91,7 @@ impl Explanation {
 impl Session<'_> {
     /// Shows an explanation, and records the line's failure.
     pub(super) fn reject(&mut self, explanation: Explanation) -> Outcome {
-        let Explanation { kind, summary, headline, details, hints } = explanation;
+        let Explanation { kind, summary, headline, details, hints, .. } = explanation;
         self.console.print(&(headline + &details));
         self.fail(kind, &summary);
         hints.iter().for_each(|hint| self.console.hint(hint));
