@@ -16,7 +16,7 @@ pub(crate) enum Lifetime {
     Program,
     /// As long as `hsmd exec`.
     Exec,
-    /// For as long as it suits a test: `--disposable` has declared that there is nothing to lose, or `check` or
+    /// Unknown, but a test may change them: `--disposable` has declared that there is nothing to lose, or `check` or
     /// `record` works on the copies of a rehearsal.
     Disposable,
     /// As long as the directory of `--dev-dir`.

@@ -10,7 +10,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_parent, temporary_sockets};
 use super::{ClusterKind, Clusters, ClustersError, Lifetime};
 use client::cluster::Dial;
-use files::config::Home;
 use files::layout::{CLONE_DIRECTORY, CLUSTER_VARIABLE};
 use files::{ExecCluster, Protection};
 use hsmd::engine::Violations;
@@ -132,12 +131,8 @@ impl Clusters {
 /// Returns whether these are the HSMs of the `hsmd exec` under which this program runs, or of their clone. A script may
 /// have installed or copied their configuration.
 pub(super) fn are_of_exec(dials: &[Dial]) -> bool {
-    let has_lost_variables = dials.iter().any(|dial| dial.home == Some(Home::AncestorsTestCluster));
-    let directory = if has_lost_variables {
-        ExecCluster::of_ancestor().and_then(|it| it.directory)
-    } else {
-        test_directory()
-    };
+    // Under `sudo` or `env -i`, the variable is gone.
+    let directory = test_directory().or_else(|| ExecCluster::of_ancestor()?.directory);
     let Some(directory) = directory else { return false };
     let sockets = [directory.join(CLONE_DIRECTORY), directory]
         .map(|it| temporary_sockets(&it).unwrap_or_default())

@@ -108,8 +108,8 @@ pub(super) enum PromptError {
     #[error("--prompt cannot be used with --output json")]
     Json,
     #[error(
-        "--prompt plays the file a second time, which would repeat its changes on the cluster of --config; for a \
-         prompt on that cluster, run: cloudhsm_mgmt_util {0}"
+        "--prompt plays the file a second time, and so needs a test cluster; for a prompt on the cluster of \
+         --config, run: cloudhsm_mgmt_util {0}"
     )]
     ConfiguredCluster(String),
     #[error("--prompt takes one regular file; to choose a line, write --prompt=LINE FILE")]

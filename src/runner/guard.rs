@@ -11,7 +11,7 @@ use crate::ui::{InputStatus, Place};
 /// Why `check` and `record` refuse a change on a lasting cluster, and the ways on.
 pub(crate) const ONLY_READS: &str = "check and record only read a lasting cluster; pass --rehearse to run the file on a \
     copy, or --disposable if the cluster has nothing to lose; if the change is meant, put its commands in a file, and \
-    run that with `cloudhsm_mgmt_util CONFIG -f FILE`";
+    run that with `cloudhsm_mgmt_util CONFIG -f FILE`, after a `#! tool` line if they are another tool's";
 
 /// The hazards of all sessions of one run. All clones of this value share them.
 #[derive(Clone, Default)]

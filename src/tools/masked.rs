@@ -38,7 +38,8 @@ fn mask_arguments(line: &str) -> String {
             let line = format!("{LOGIN}{rest}");
             // If the name is spelt correctly, the line is taken for a command. It then gets the stricter redaction,
             // which hides all unknown words if the arguments are invalid.
-            let has_exact_name = WITH_PASSWORD.iter().any(|name| previous.ends_with(name));
+            let has_exact_name =
+                Tool::Cmu.words_with_password().iter().any(|name| previous.to_lowercase().ends_with(name));
             let arguments = if has_exact_name { redact_complete_line(redact, &line) } else { redact(&line) };
             return shown + arguments.strip_prefix(LOGIN).unwrap_or_default();
         }
@@ -57,9 +58,7 @@ fn mask_arguments(line: &str) -> String {
     shown
 }
 
-/// The console's commands that take a password. They all begin with the same arguments as [`LOGIN`].
-const WITH_PASSWORD: [&str; 3] = ["loginHSM", "createUser", "changePswd"];
-
+/// All of the console's commands with a password begin with the arguments of this one.
 const LOGIN: &str = "loginHSM ";
 
 /// Masks the values of assignments such as `CLOUDHSM_PIN=alice:secret`.

@@ -42,7 +42,7 @@ pub(crate) enum Bearing {
     Login,
     /// The line chooses the servers that get the later changes.
     Selection,
-    /// Every later change does. The line is no command, and may have been meant as any, or it was to end the script.
+    /// Every later change depends on the line. It is no command, and may have been meant as any, or it was to end the script.
     Changes,
     /// The line has chosen all servers, even if it has failed because they were chosen already.
     AllServers,

@@ -114,10 +114,12 @@ pub(crate) enum FindingKind {
     #[error("{NO_PASSWORD}")]
     NoPassword,
     /// The text names what the line has, such as `a hidden line`.
-    #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
+    #[error(
+        "{0} needs a test cluster, so nothing was run; leave out --config to get one, or pass --rehearse"
+    )]
     NeedsTestCluster(String),
     #[error(
-        "{}, add --rehearse, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
+        "{}, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
         Self::NeedsTestCluster("a fault".to_owned())
     )]
     FaultOnLastingCluster,

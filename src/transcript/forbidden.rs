@@ -16,7 +16,7 @@ use crate::runner::{Action, Directive, Impact, Needs};
 use crate::tools::cli::CliError;
 use crate::tools::{Intent, Step, Tool};
 
-/// Returns the first line of each kind that a transcript or a page must not have on this cluster.
+/// Returns the lines that a transcript or a page must not have on this cluster; for each reason, only the first.
 pub(super) fn in_runbook(lines: &[ParsedLine], cluster: ClusterKind) -> Vec<Finding> {
     let mut errors = Vec::from_iter(first_standard_stream(lines));
     errors.extend(first_forbidden_directive(lines, cluster));

@@ -39,7 +39,7 @@ pub(super) struct HsmArguments {
     disposable: bool,
 
     #[command(flatten)]
-    rehearsal: RehearsalArguments,
+    pub(super) rehearsal: RehearsalArguments,
 
     /// Run on a test cluster of N HSMs (3 by default), a new one for each file, unless the file has a `#! cluster`
     /// line
@@ -203,7 +203,8 @@ impl Hsms {
         work: impl FnOnce(&Rc<Runner>) -> Result<T, Finding>,
     ) -> Result<T, Finding> {
         let protection = match &self.source {
-            // With a copy of the configuration of `hsmd exec`, a test gets the files, as it does from any tool there.
+            // This is the cluster of `hsmd exec`, named by a copy of its configuration. Commands write their files where
+            // they name them, as any tool does there.
             Source::Configured(config) if !self.kind.is_for_tests() && !self.kind.is_lasting() => {
                 config.runner().clusters.protection.clone()
             }

@@ -123,7 +123,9 @@ impl RecordArguments {
         let failures = played.failures.iter().map(|it| FindingKind::Failed(it.reason.clone()).at(it.number));
         let mut findings: Vec<Finding> =
             failures.chain(verdict::unplayed(played)).chain(played.findings.iter().cloned()).collect();
-        if !played.failures.is_empty() && !accepts_failures {
+        // `--accept-failures` would not record a failed login on a lasting cluster, and would only cost another one.
+        let has_failed_login = findings.iter().any(|it| it.kind == FindingKind::FailedLogin);
+        if !played.failures.is_empty() && !accepts_failures && !has_failed_login {
             findings.push(FindingKind::NotRecorded.into());
         }
 

@@ -100,11 +100,12 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
             row(Action::Setup(non_empty(command)?), Needs::TestCluster, impact)
         },
     },
-    // Like `cluster`, this describes a development cluster, and does nothing on any other.
+    // Like `cluster`, this describes a development cluster, and does nothing on any other. The file is read only when
+    // its turn has come, and may have any command.
     Form {
         syntax: "setup-file PATH",
         role: Role::Fixture,
-        read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::Changes),
+        read: |path| row(Action::SetupFile(non_empty(path)?), Needs::Nothing, Impact::Deletes),
     },
     Form {
         syntax: "options OPTION…, such as --timeout 2 --allow-unreachable",

@@ -128,7 +128,7 @@ impl Session<'_> {
             self.console.print(&split_triggers_in_tip(reader, text, tip.as_deref()));
         }
 
-        // The first word of `user lst` is a command, but the line names none.
+        // A line such as `user lst` is an unknown command, although its first word is known.
         let intent = intent_of_invalid(line).filter(|_| error.kind != ErrorKind::UnknownCommand);
         self.result.bearing = intent.map_or_else(|| Bearing::of_stray_line(line), Intent::bearing);
         let summary = error.summary(line);

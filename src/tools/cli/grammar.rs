@@ -33,15 +33,16 @@ pub(crate) fn command_name(matches: &ArgMatches) -> String {
     levels.map(|(name, _)| name).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns as much of an invalid line's intent as later lines depend on, or `None` if the line begins with no command.
-/// The parser builds no command from such a line, so only the command's first word can tell.
+/// Returns whether an invalid line was meant to change the user, to quit, or to do anything else, for which
+/// [`Intent::Read`] stands. The parser builds no command from such a line, so only its first word can tell. Returns `None`
+/// if the line begins with no command, or cannot be divided into words.
 pub(super) fn intent_of_invalid(line: &str) -> Option<Intent> {
     let matches = Line::command().ignore_errors(true).try_get_matches_from(line.split_whitespace()).ok()?;
-    Some(match matches.subcommand_name()? {
-        "login" => Intent::LogIn,
-        "quit" => Intent::Quit,
-        _ => Intent::Read,
-    })
+    match matches.subcommand_name()? {
+        "login" | "logout" => Some(Intent::LogIn),
+        "quit" => Some(Intent::Quit),
+        _ => shlex::split(line).map(|_| Intent::Read),
+    }
 }
 
 /// Returns the words that name a command with a password, such as `login` and the `create` of `user create`.

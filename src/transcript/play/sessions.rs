@@ -137,7 +137,8 @@ impl<'s, S: Stage> Sessions<'s, S> {
     /// prompts.
     fn options(&self) -> SessionOptions {
         let mut player = self.player.borrow_mut();
-        // A change runs only where nothing can be lost, so a page that omits a confirmation runs as if with `--yes`.
+        // A page that omits a confirmation runs as if with `--yes`. That is safe, because on a lasting cluster the guard
+        // refuses every change anyway.
         let caution = if player.form.may_omit_answers() { Caution::Taken } else { Caution::Asked };
         let options = self.runner.options(SessionOptions { caution, ..SessionOptions::default() });
         player.evaluation.is_on_test_cluster = self.runner.clusters.kind.accepts_directives;

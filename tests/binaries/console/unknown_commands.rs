@@ -52,6 +52,19 @@ fn no_later_login_or_selection_settles_it() {
 }
 
 #[test]
+fn a_line_of_cloudhsm_cli_that_begins_with_a_command_may_hold_back_changes_too() {
+    let lasting = Lasting::new();
+    let (way, login, change) = TOOLS.into_iter().find(|(way, ..)| *way == CLI).unwrap();
+    for line in ["user crate --password it's", "logout login --username bob"] {
+        assert_shown(
+            &lasting.play(way, &format!("{login}{line}\n{change}")).with_code(1),
+            "not run, because",
+        );
+    }
+    assert_eq!(count_new(&lasting), 0);
+}
+
+#[test]
 fn stray_answers_comments_and_invalid_arguments_hold_back_no_change() {
     let lasting = Lasting::new();
     let harmless = "y\nYes\nn\nA\nR\nI\nB\n1\n\n   \n# lgoin\n";

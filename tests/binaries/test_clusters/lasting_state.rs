@@ -87,12 +87,16 @@ fn a_program_that_outlives_exec_reaches_the_installed_cluster() {
 }
 
 #[test]
-fn without_its_variables_check_may_still_change_the_installed_test_cluster() {
+fn without_its_variables_check_may_still_change_the_installed_or_named_test_cluster() {
     needs_cover!(OPT);
-    let script = r#"printf 'aws-cloudhsm>%s\n' 'loginHSM CO admin password1' 'deleteUser CU app' > a.transcript
-        hsmd exec -- sh -ec 'configure --cluster "$CLOUDHSM_CLUSTER_DIR"
-            env -i PATH=$PATH cloudhsm_mgmt_util check --update --config /opt/cloudhsm/etc/*util.cfg a.transcript'"#;
-    assert!(with_installation(script).stdout.contains("deleteUser success"));
+    for config in ["/opt/cloudhsm/etc/*util.cfg", "\"$CLOUDHSM_CONSOLE_CONFIG\""] {
+        let script = format!(
+            r#"printf 'aws-cloudhsm>%s\n' 'loginHSM CO admin password1' 'deleteUser CU app' > a.transcript
+            hsmd exec -- sh -ec 'configure --cluster "$CLOUDHSM_CLUSTER_DIR"
+                env -i PATH=$PATH cloudhsm_mgmt_util check --update --config {config} a.transcript'"#
+        );
+        assert!(with_installation(&script).stdout.contains("deleteUser success"), "{config}");
+    }
 }
 
 #[test]

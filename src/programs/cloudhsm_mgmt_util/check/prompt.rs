@@ -60,8 +60,9 @@ impl PromptRequest {
         line: Option<NonZero<usize>>,
     ) -> Result<Self, ProgramError> {
         if arguments.hsms.is_configured() {
-            let configs: Vec<_> = arguments.hsms.config.iter().map(shell_argument).collect();
-            return Err(PromptError::ConfiguredCluster(configs.join(" ")).into());
+            let mut words: Vec<_> = arguments.hsms.config.iter().map(shell_argument).collect();
+            words.extend(arguments.hsms.rehearsal.rehearse.then(|| "--rehearse".to_owned()));
+            return Err(PromptError::ConfiguredCluster(words.join(" ")).into());
         }
         let path = match arguments.transcripts.as_slice() {
             // A missing file is left to the check, which names it.

@@ -21,6 +21,18 @@ fn a_directive_at_a_prompt_runs_at_once_unless_an_earlier_command_has_failed() {
 }
 
 #[test]
+fn a_set_up_file_may_delete_and_so_is_held_back_below_a_failure() {
+    let kept = Kept::new();
+    kept.write("leaver", &format!("{LOGIN}deleteUser CU bob\n"));
+
+    kept.play("getKeyInfo 99\n#! setup-file leaver\nlistUsers\n").with_code(1);
+    assert!(kept.has_user("bob"));
+
+    kept.play("#! setup-file leaver\nlistUsers\n").with_code(0);
+    assert!(!kept.has_user("bob"));
+}
+
+#[test]
 fn a_set_up_that_changes_is_held_back_only_below_an_unknown_command() {
     let kept = Kept::new();
     for (name, above, runs) in [
