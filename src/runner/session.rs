@@ -257,6 +257,7 @@ impl Sites {
                     cli::Session::with_settings(console, clusters, default_id, interrupt.clone(), runtime)
                         .map_err(|error| RunnerError::NoSession(error.to_string()))?;
                 session.directives = Arc::clone(&self.environment.directives);
+                session.is_lasting = self.environment.is_lasting;
                 session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
                 if options.unreachable == Unreachable::GoOn {
                     session.coverage = Coverage::Reachable;

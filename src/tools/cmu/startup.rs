@@ -58,7 +58,10 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         // A server's address may lead to a different HSM when the session reconnects. The operator knows the servers by
         // number, so from now on a connection fails if it leads to another server's HSM, or to another cluster.
         session.cluster.pin_servers();
-        session.hint_at_clusters();
+        // A nightly job that has nothing to report must write nothing to standard error.
+        if session.console.audience().is_person() {
+            session.hint_at_clusters();
+        }
     }
     goes_on
 }

@@ -200,7 +200,7 @@ fn a_user_and_her_namesake_get_none_of_each_others_keys() {
 }
 
 /// Gives bob a successor in the first cluster. The clone's bob then has only his share of key 6.
-fn with_successor(password: &str) -> Family {
+pub(super) fn with_successor(password: &str) -> Family {
     let family = Family::start();
     for cluster in &family.clusters {
         key_tool(&cluster.config(), "bob", "deleteKey -k 7").with_code(0);

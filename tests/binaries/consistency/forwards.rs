@@ -58,10 +58,13 @@ fn a_source_that_is_behind_its_own_cluster_is_the_one_to_repair() {
     family.play("server 1\nsyncHSM 2\nsyncHSM 3").with_code(0);
     let before = [1, 2, 3].map(|server| family.state(server));
 
-    let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
+    let logs = ["2", "all"].map(|to| family.play(&format!("server 0\nsyncHSM {to}")).with_code(4).stderr);
 
     assert_eq!([1, 2, 3].map(|server| family.state(server)), before);
-    assert!(log.contains("Server 1 is ahead of server 0 in Key 7") && !log.contains("syncKey"), "{log}");
+    for log in &logs {
+        assert!(log.contains("Server 1 is ahead of server 0 in Key 7") && !log.contains("syncKey"), "{log}");
+    }
+    let [log, _] = logs;
     family
         .play(&format!("server 0\n{}\nsyncHSM all\nexit\ncompareHSM", steps(&log, "up to date")))
         .with_code(0);
@@ -88,10 +91,22 @@ fn a_copied_label_is_no_newer_than_its_original() {
     family
         .play_on(0, BOB, "server 0\nsetAttribute 7 3 first\nserver 1\nsetAttribute 7 3 second")
         .with_code(0);
-    family.play("server 0\nsyncHSM 2").with_code(0);
+    family.play("server 0\nsyncHSM 2").with_code(4);
 
     // Server 2 has got its label after server 1, but that label is the older one.
     family.play("server 1\nsyncHSM all").with_code(0);
 
     assert_eq!(servers_with(&family, "second"), [0, 1, 2, 3]);
+}
+
+#[test]
+fn the_hint_for_a_share_with_a_user_of_the_clone_copies_that_user_first() {
+    let family = Family::start();
+    family.administer(1, "createUser CU dave crypto123").with_code(0);
+    family.play_on(1, ALICE, "shareKey 6 dave 1").with_code(0);
+
+    let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
+
+    family.play(&format!("server 0\n{}\nsyncHSM all", steps(&log, "up to date"))).with_code(0);
+    assert_eq!(servers_with(&family, "dave"), [0, 1, 2, 3]);
 }

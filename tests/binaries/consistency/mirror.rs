@@ -173,6 +173,26 @@ fn a_source_that_is_behind_its_cluster_names_the_one_repair() {
 }
 
 #[test]
+fn a_source_that_has_missed_a_deletion_or_a_user_with_her_key_is_behind_too() {
+    for (mirror, is_deletion) in [("syncHSM 2 -delete\nsyncHSM 3 -delete", true), ("syncHSM all keys", false)]
+    {
+        let family = Family::start();
+        if is_deletion {
+            family.play("createUser CU carol crypto123\nserver 1\ndeleteUser CU carol").with_code(0);
+        } else {
+            family.play("server 1\ncreateUser CU carol crypto123").with_code(0);
+            key_tool(&family.config_of(1), "carol", "genSymKey -t 31 -s 32 -l missed");
+        }
+
+        let behind = family.play(&format!("server 0\n{mirror}")).with_code(4);
+
+        assert!(behind.stdout.contains("server 0 is behind server 1"), "{}", behind.stdout);
+        family.play(&format!("server 0\n{}", steps(&behind.stderr, "up to date"))).with_code(0);
+        family.play(&format!("{MIRROR}\nexit\ncompareHSM")).with_code(0);
+    }
+}
+
+#[test]
 fn a_night_with_nothing_to_do_writes_nothing_to_standard_error() {
     let family = after_bob_has_left();
     family.play(MIRROR).with_code(0);

@@ -21,6 +21,7 @@ mod overlapping;
 mod partial_change;
 mod random_histories;
 pub(crate) mod replication;
+mod reused_names;
 mod share_outage;
 mod single_fault;
 mod sync_hsm;

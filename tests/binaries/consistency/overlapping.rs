@@ -163,11 +163,13 @@ fn nothing_is_copied_if_the_source_is_lost_during_the_prompt() {
 
 /// The faults are injected before the copies, and at their prompts.
 #[test]
-fn copies_that_release_1_7_recorded_with_faults_pass() {
+fn copies_that_release_1_7_recorded_with_faults_pass_until_a_source_is_lost_at_a_prompt() {
     let checked = run(&mut console(&["check", "tests/earlier/30ef4b70-copies.transcript"]), "").with_code(1);
-    // The only difference is a message that the changelog names.
-    let changes = checked.stdout.lines().skip(2).filter(|line| line.starts_with(['+', '-']));
-    assert_eq!(Vec::from_iter(changes), ["+The credentials on server 1 are newer than those on server 0"; 3]);
+    // The changelog names both differences.
+    let changes = Vec::from_iter(checked.stdout.lines().skip(2).filter(|line| line.starts_with(['+', '-'])));
+    assert_eq!(changes[..3], ["+The credentials on server 1 are newer than those on server 0"; 3]);
+    assert_eq!(changes[3..5], ["-InsertMaskedObject: 0x0 !", "-syncUser success"]);
+    assert!(changes[6].starts_with("+syncUser failed on server 0"), "{changes:?}");
 }
 
 #[test]

@@ -81,6 +81,32 @@ impl Evidence {
         })
     }
 
+    /// Returns whether the destination has a user whom the source's cluster has deleted, or may have, while the source
+    /// has another user of that name.
+    #[must_use]
+    pub fn has_predecessor(&self, account: &Account, route: Route) -> bool {
+        let identity = |number| self.life(account, number).map(|life| life.identity);
+        identity(route.source) != identity(route.destination)
+            && !matches!(self.user_deletion(account, route), Ok(None))
+    }
+
+    /// Returns whether a member of an HSM's cluster remembers the deletion of a user of this account.
+    #[must_use]
+    pub fn remembers_deletion(&self, account: &Account, number: usize) -> bool {
+        self.members([number])
+            .any(|(_, past)| past.users.get(account).and_then(UserPast::last_deletion).is_some())
+    }
+
+    /// Returns whether an HSM's cluster has deleted a user of this account, and no member has a successor yet.
+    #[must_use]
+    pub fn is_first_reuse(&self, account: &Account, number: usize) -> bool {
+        let facts = self.user_facts(account, Route { source: number, destination: number });
+        let has_successor = |(holder, past): &(usize, &UserPast)| {
+            past.life.is_some() && facts.fates(*holder).all(|(_, fate)| fate == Fate::Alive)
+        };
+        self.remembers_deletion(account, number) && !facts.0.iter().any(has_successor)
+    }
+
     /// Returns the life of the user whom an HSM has.
     #[must_use]
     pub fn life(&self, account: &Account, number: usize) -> Option<Life> {

@@ -10,6 +10,7 @@ mod generate;
 mod list;
 mod mechanism;
 mod replicate;
+mod successors;
 mod view;
 mod wrap;
 

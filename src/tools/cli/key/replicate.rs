@@ -10,6 +10,7 @@ use clap::Args;
 
 use super::Condition;
 use super::file::KeyAndMessage;
+use super::successors::Successors;
 use super::view::{UserNames, reference, view};
 use crate::tools::advice::{
     KeyVersion, Passwords, explain_remaining_differences, key_attribute_changes, key_user_changes,
@@ -73,9 +74,13 @@ impl Replicate {
             .ok_or_else(|| CliError::new("The selected key is not synchronized throughout the cluster"))?;
         let original = originals.remove(&source_hsm);
         let source_users = UsersByHsm::read(session);
+        let successors = original.as_ref().map(|it| Successors::read(session, source_hsm, it));
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
+        if let Some(successors) = successors {
+            successors.check(session, &source_users, &self.copy_options())?;
+        }
         let earlier = read_versions(session, &key);
         let existing = conflict_policy(&self.source_cluster_id, &self.destination_cluster_id, self.replace);
         session.insert(
@@ -97,6 +102,14 @@ impl Replicate {
 
         let key = view(session, &names, &key)?;
         success(KeyAndMessage { key, message: "Successfully replicated key" })
+    }
+
+    /// Returns the options with which `user replicate` replaces one of the key's users in the same direction.
+    fn copy_options(&self) -> String {
+        let Self { source_cluster_id: source, destination_cluster_id: destination, .. } = self;
+        format!(
+            "--role crypto-user --source-cluster-id {source} --destination-cluster-id {destination} --replace"
+        )
     }
 
     /// Warns of what the copy has changed in a key that the destination already had.
@@ -180,9 +193,9 @@ impl Replicate {
             mismatches.warn(session, destination, |verb, place| {
                 format!(
                     "crypto-user {name}, who can use key {}, {verb} different credentials on {place}; if those on \
-                     {source} are right: user replicate --username {name} --role crypto-user --source-cluster-id \
-                     {source} --destination-cluster-id {destination} --replace",
-                    reference(key.handle)
+                     {source} are right: user replicate --username {name} {}",
+                    reference(key.handle),
+                    self.copy_options()
                 )
             });
         }

@@ -15,6 +15,7 @@ use clap::{Args, Subcommand};
 use super::approval::ApprovalOption;
 use super::login::{Role, User, role};
 use super::password;
+use super::replication::recall;
 use super::response::{CliError, CliResult, success};
 use super::session::Session;
 use super::user_name::NameParser;
@@ -24,6 +25,7 @@ use crate::tools::{Bearing, Intent};
 use crate::ui::sanitize::shown;
 use client::Error;
 use delete::Delete;
+use protocol::direction::{Account, RecallPast};
 use protocol::user::{ChangePassword, CreateUser, ListUsers, ResetCredentials, UserRow, is_name};
 use protocol::{Operation, Refusal, Secret};
 use repeat::own_account_advice;
@@ -183,6 +185,9 @@ impl Create {
             session.result.bearing = Bearing::Nothing;
             return Err(Refusal::UserExists.into());
         }
+        if !hsms_with_user.is_empty() || found.len() < session.cluster().members().len() {
+            self.refuse_reused_name(session, found.keys().copied())?;
+        }
         for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
             check_password(session, number, user, &password)?;
         }
@@ -191,6 +196,28 @@ impl Create {
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
         session.change(&hsms_with_user, CreateUser { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
+    }
+
+    /// Call this if the creation cannot reach all HSMs. One that is left out may have missed the deletion of a user of
+    /// this name, who would then get the new user's keys. `reachable` has the numbers of the HSMs that respond.
+    fn refuse_reused_name(
+        &self,
+        session: &mut Session<'_>,
+        mut reachable: impl Iterator<Item = usize>,
+    ) -> Result<(), CliError> {
+        if !session.is_lasting {
+            return Ok(());
+        }
+        let account = Account::new(self.user.role.user_type(), &self.user.username);
+        let evidence = recall(session, RecallPast { users: vec![account.clone()], keys: Vec::new() });
+        if reachable.any(|number| evidence.is_first_reuse(&account, number)) {
+            return Err(CliError::new(
+                "A user of this name was deleted, so the name is reused on all HSMs or on none. When all HSMs are \
+                 running, complete the deletion with user delete if user list still shows the user. To bring the same \
+                 user back instead, use createUser in the server mode of cloudhsm_mgmt_util",
+            ));
+        }
+        Ok(())
     }
 }
 

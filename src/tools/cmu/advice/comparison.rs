@@ -84,7 +84,7 @@ impl Comparison<'_> {
     pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
         let mut hints = source_repairs(session, source, self.plans, self.labels);
-        hints.extend(kept_repairs(session, source, self.plans, self.labels));
+        hints.extend(kept_repairs(session, source, self.plans, &[], self.labels));
         hints.extend(restoration(session, source, self.plans));
         hints.extend(self.older_credentials_hint(session));
         if !self.newer_copies.is_empty() {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::steps::Steps;
 use crate::tools::cmu::Session;
-use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Name};
+use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Missed, Name};
 use protocol::direction::{Fate, Objection};
 use protocol::key::KeyHandle;
 
@@ -54,13 +54,16 @@ pub(in crate::tools::cmu) fn source_repairs(
 }
 
 /// Returns how to settle the keys in which a destination is ahead of the source. The destination is usually right, so
-/// the copy in the other direction comes first.
+/// the copy in the other direction comes first. The keys that the source has `missed` have [their own
+/// hint](catching_up).
 pub(in crate::tools::cmu) fn kept_repairs(
     session: &Session<'_>,
     source: usize,
     plans: &[CopyPlan],
+    missed: &[Missed],
     labels: &Labels,
 ) -> Vec<String> {
+    let missed_keys = missed.iter().flat_map(|it| &it.items).flat_map(Items::keys);
     let own_cluster = session.clusters().into_iter().find(|it| it.contains(&source)).unwrap_or_default();
     let (fellows, others): (Vec<_>, Vec<_>) =
         plans.iter().partition(|it| own_cluster.contains(&it.destination));
@@ -68,18 +71,14 @@ pub(in crate::tools::cmu) fn kept_repairs(
         |keys: &BTreeSet<KeyHandle>| format_lists(&[Items::Keys(Vec::from_iter(keys.clone()))], labels);
 
     // Of several servers that are ahead in the same keys, one is enough, and the source's own cluster comes first.
-    let mut named = BTreeSet::new();
+    let mut named = BTreeSet::from_iter(missed_keys.clone().copied());
     let mut hints = Vec::new();
     for plan in fellows.iter().chain(&others) {
-        let ahead = plan.destination;
         let keys = BTreeSet::from_iter(plan.kept.keys().copied().filter(|key| named.insert(*key)));
         if !keys.is_empty() {
-            hints.push(ahead_hint(
-                session,
-                [ahead, source],
-                &describe(&keys),
-                format!("syncHSM {source} keys"),
-            ));
+            let users = plan.kept_sharees.iter().map(|name| format!("syncUser {name} {source}"));
+            let lines = users.chain([format!("syncHSM {source} keys")]).collect();
+            hints.push(ahead_hint(session, [plan.destination, source], &describe(&keys), lines));
         }
     }
 
@@ -90,7 +89,7 @@ pub(in crate::tools::cmu) fn kept_repairs(
         BTreeSet::from_iter(held.flat_map(|(items, _)| items.keys()).copied())
     };
     let mut outdated = BTreeSet::from_iter(plans.iter().flat_map(|plan| held_rights(plan, true)));
-    outdated.extend(fellows.iter().flat_map(|plan| plan.kept.keys()));
+    outdated.extend(fellows.iter().flat_map(|plan| plan.kept.keys()).chain(missed_keys));
     let exact_copies = others.iter().flat_map(|plan| {
         let mut keys = held_rights(plan, false);
         keys.extend(plan.kept.keys());
@@ -108,39 +107,36 @@ pub(in crate::tools::cmu) fn kept_repairs(
     hints
 }
 
-/// Returns how to give the source what it has missed in its own cluster. `missed` has each member that is ahead, with
-/// the users and keys concerned. The keys that `plans` keep have [their own hint](kept_repairs).
+/// Returns how to give the source what it has missed in its own cluster. What `plans` hold back has [its own
+/// hint](source_repairs).
 pub(in crate::tools::cmu) fn catching_up(
     session: &Session<'_>,
     source: usize,
-    missed: &[(usize, Vec<Items>)],
+    missed: &[Missed],
     plans: &[CopyPlan],
 ) -> Vec<String> {
-    let mut named_users = BTreeSet::new();
-    let mut named_keys = BTreeSet::from_iter(plans.iter().flat_map(|plan| plan.kept.keys()));
+    let held_back = || plans.iter().flat_map(CopyPlan::held_back).filter(|(_, it)| it.is_source_behind);
+    let mut named_users = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.users()));
+    let mut named_keys = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.keys()));
     let mut hints = Vec::new();
-    for (member, items) in missed {
+    for Missed { member, items, has_deletions } in missed {
         let users = items.iter().flat_map(Items::users).filter(|name| named_users.insert(*name));
         let keys = items.iter().flat_map(Items::keys).filter(|handle| named_keys.insert(*handle));
         let items = [Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
         let items = Items::merged(items.iter());
         if !items.is_empty() {
-            let line = format!("syncHSM {source}");
-            hints.push(ahead_hint(
-                session,
-                [*member, source],
-                &format_lists(&items, &Labels::default()),
-                line,
-            ));
+            let line = format!("syncHSM {source}{}", if *has_deletions { " -delete" } else { "" });
+            let items = format_lists(&items, &Labels::default());
+            hints.push(ahead_hint(session, [*member, source], &items, vec![line]));
         }
     }
     hints
 }
 
-fn ahead_hint(session: &Session<'_>, [ahead, source]: [usize; 2], items: &str, line: String) -> String {
+fn ahead_hint(session: &Session<'_>, [ahead, source]: [usize; 2], items: &str, lines: Vec<String>) -> String {
     format!(
         "Server {ahead} is ahead of server {source} in {items}.\nTo bring server {source} up to date: {}",
-        Steps::new(session).on_server(ahead, line).text()
+        lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(ahead, line)).text()
     )
 }
 

@@ -4,6 +4,7 @@ use crate::tools::Bearing;
 use crate::tools::cmu::arguments::rules::{check_name, check_password, check_type};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
+use crate::tools::cmu::compare::{Name, Reuse};
 use crate::tools::cmu::credentials::{self, Credentials};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change, NewUser};
 use crate::tools::cmu::fan_out::left_behind::warn_in_server_mode;
@@ -24,6 +25,7 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Creates a CO or a CU on every server, or in server mode on the selected one. Nothing is created unless every server
 accepts the user. A PRECO (or preCO) becomes a CO when its password is changed; PCO is an old name for CO.
+On a cluster that keeps its data, a deleted user's name is reused on all members or on none, except in server mode.
 
 A name has up to 31 letters, digits and underscores. A password has 7 to 32 characters. -hpswd prompts for the
 password twice, without showing it.
@@ -81,6 +83,7 @@ impl Action for CreateUser {
                 shown: format!("{name}({type_word})"),
                 change_password_line: format!("changePswd {type_word} {name} -hpswd{second_factor_suffix}"),
             }),
+            reuses: Reuse::find(session, &Name::new(user_type, &name)),
             ..Change::new(COMMAND.name, repeat_line, verify_command)
         };
 

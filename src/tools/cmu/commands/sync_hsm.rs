@@ -12,8 +12,8 @@ use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
-    CopyPlan, Deleting, Inventories, Items, Labels, Name, Selection, Wanted, fetch_inventories,
-    format_preview, keep_clusters_whole, missed_by_source, plan_all, warn_before_plan, warn_of_locked_cos,
+    CopyPlan, Deleting, Inventories, Labels, Missed, Name, Selection, Wanted, fetch_inventories,
+    fit_to_clusters, format_preview, missed_by_source, plan_all, warn_before_plan, warn_of_locked_cos,
     warn_of_renumbered_users,
 };
 use crate::tools::cmu::failure::{default_context, failure_lines};
@@ -50,7 +50,7 @@ run again.
 
 The copies only go forwards. A key loses a share or a permission only if the source's cluster has withdrawn it, and
 keeps a label or ID that is newer than the source's. No user, key or right comes back that either cluster has deleted
-or withdrawn. With -restore, all that the source has is copied exactly.
+or withdrawn. With -restore, they all come back, and each key is copied exactly.
 
 With -delete, the destination also loses the users and keys that the source's cluster has deleted. What that cluster
 never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
@@ -124,7 +124,7 @@ impl Action for SyncHsm {
         if plans.len() < count_before_dry_run {
             // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
             sync.session.tally.note_differences();
-            keep_clusters_whole(sync.session, &inventories, source, &mut plans);
+            fit_to_clusters(sync.session, &inventories, source, &mut plans);
         }
         let covers_all_servers = inventories.missing.is_empty();
 
@@ -222,8 +222,8 @@ struct SyncRun<'a, 'b> {
     /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
     /// command copies only keys.
     covered_users: Vec<Name>,
-    /// Each member that was ahead of the source at the last comparison, with the users and keys concerned.
-    missed: Vec<(usize, Vec<Items>)>,
+    /// The members that were ahead of the source at the last comparison.
+    missed: Vec<Missed>,
 }
 
 impl SyncRun<'_, '_> {
@@ -257,7 +257,7 @@ impl SyncRun<'_, '_> {
     /// Returns a plan for each destination that has been compared, and notes what the source has missed.
     fn plans(&mut self, inventories: &Inventories) -> Vec<CopyPlan> {
         let Some(from) = inventories.of(self.source) else { return Vec::new() };
-        self.missed = missed_by_source(inventories, from, &self.wanted.selection);
+        self.missed = missed_by_source(inventories, from, &self.wanted);
         plan_all(self.session, inventories, from, &self.wanted)
     }
 
@@ -401,7 +401,7 @@ impl SyncRun<'_, '_> {
                 .record_data(result.destination, json_data(result, remaining, self.wanted.deleting));
         }
 
-        for (member, _) in &self.missed {
+        for Missed { member, .. } in &self.missed {
             self.session.tally.note_differences();
             text.push_str(&format!(
                 "Compared: server {} is behind server {member} of its cluster\n",
@@ -416,7 +416,13 @@ impl SyncRun<'_, '_> {
         self.session.console.print(&text);
         let mut hints = catching_up(self.session, self.source, &self.missed, remaining_plans);
         hints.extend(source_repairs(self.session, self.source, remaining_plans, &Labels::default()));
-        hints.extend(kept_repairs(self.session, self.source, remaining_plans, &Labels::default()));
+        hints.extend(kept_repairs(
+            self.session,
+            self.source,
+            remaining_plans,
+            &self.missed,
+            &Labels::default(),
+        ));
         hints.iter().for_each(|hint| self.session.console.hint(hint));
         self.warn_of_servers_left_behind(results);
         warn_of_unlisted(self.session, "Not synchronized");

@@ -1,7 +1,7 @@
 //! The `syncKey` command.
 
 use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
-use crate::tools::cmu::compare::{check_copied_key, warn_after_key_copy};
+use crate::tools::cmu::compare::{check_copied_key, check_users_of_key, warn_after_key_copy};
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
@@ -9,6 +9,7 @@ use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use client::copying::Key;
 use protocol::Refusal;
+use protocol::direction::Route;
 use protocol::key::KeyHandle;
 use protocol::masked::{InsertKey, InsertOutcome};
 
@@ -20,7 +21,8 @@ pub(in crate::tools::cmu) static COMMAND: Command = Command {
     description: "\
 Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
-differs, the command prompts before replacing it.
+differs, the command prompts before replacing it. It refuses if the destination's cluster still has a deleted user with
+the name of one of the key's users.
 
 The other HSMs of the destination's cluster get the key only later, by replication. The exit code is 4 if the
 destination keeps a part of its own version, such as a trust that only a CO can withdraw.
@@ -44,6 +46,11 @@ struct SyncKey {
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let route = CopyRoute::new(session, self.destination)?;
+        check_users_of_key(
+            session,
+            Route { source: route.source, destination: route.destination },
+            self.handle,
+        )?;
         let inserted = copy_and_report(session, route, &*self)?;
         let result = check_copied_key(session, route.source, route.destination, self.handle, &inserted);
         warn_after_key_copy(session, route.source, route.destination, self.handle);

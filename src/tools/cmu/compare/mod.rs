@@ -19,6 +19,7 @@ mod plan;
 mod preview;
 mod ranges;
 mod recent_users;
+mod reused_names;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
@@ -31,9 +32,10 @@ pub(super) use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{
-    CAN_LOG_IN, CopyPlan, Deleting, HeldBack, Items, Selection, SkipReason, Skipped, Wanted,
-    keep_clusters_whole, missed_by_source, plan_all,
+    CAN_LOG_IN, CopyPlan, Deleting, HeldBack, Items, Missed, Selection, SkipReason, Skipped, Wanted,
+    fit_to_clusters, missed_by_source, plan_all,
 };
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{RecentUsers, users_of_each};
+pub(super) use reused_names::{Reuse, check_users_of_key};

@@ -1,9 +1,9 @@
 //! Caches the servers' users for a few seconds.
 //!
-//! After `syncKey` has copied a key, it compares the credentials of the users on both servers, in order to warn of
-//! differences. A script may have many `syncKey` lines in a row, and the cache saves fetching the users for
-//! each line. Any other command clears the cache. So does a directive, which is a line such as `#! server 1 is down`
-//! that instructs a test cluster.
+//! `syncKey` checks whether a user of its key has the name of a deleted user, and afterwards compares the credentials
+//! of the users on both servers. A script may have many `syncKey` lines in a row, and the cache saves fetching the
+//! users for each line. Any other command clears the cache. So does a directive, which is a line such as
+//! `#! server 1 is down` that instructs a test cluster.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::inventory::Inventory;
+use super::inventory::{Inventory, Name};
 use crate::tools::cmu::Session;
 use protocol::compare::PrintUsers;
+use protocol::direction::RecallPast;
 
 /// How long a change by another client may go unnoticed.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -29,6 +30,8 @@ pub(crate) struct RecentUsers {
 
 struct Fetched {
     users: Rc<Inventory>,
+    /// Those of the users who have the name of a deleted user, once the server has been asked for that.
+    reused_names: Option<Vec<Name>>,
     requested_at: Instant,
     /// The number of directives that had run when the users were requested.
     directives: u64,
@@ -45,6 +48,24 @@ pub(super) fn users_of_both(session: &mut Session<'_>, servers: [usize; 2]) -> O
     let mut users = users_of_each(session, &servers);
     let [first, second] = servers.map(|number| users.remove(&number));
     Some([first?, second?])
+}
+
+/// Returns a server's users, and those among them who have the name of a user whom that server has deleted.
+pub(super) fn reused_names_on(
+    session: &mut Session<'_>,
+    number: usize,
+) -> Option<(Rc<Inventory>, Vec<Name>)> {
+    let users = users_of_each(session, &[number]).remove(&number)?;
+    if let Some(names) = &session.recent_users.by_server.get(&number)?.reused_names {
+        return Some((users, names.clone()));
+    }
+    let request = RecallPast { users: users.users.keys().map(Name::account).collect(), keys: Vec::new() };
+    let past = session.reply_without_fault_count(number, request)?;
+    let is_reused =
+        |name: &&Name| past.users.get(&name.account()).is_some_and(|it| it.last_deletion().is_some());
+    let names = Vec::from_iter(users.users.keys().filter(is_reused).cloned());
+    session.recent_users.by_server.get_mut(&number)?.reused_names = Some(names.clone());
+    Some((users, names))
 }
 
 /// Returns the users of each of these servers that responds, by the server's number. Users that are not in the
@@ -65,7 +86,8 @@ pub(in crate::tools::cmu) fn users_of_each(
     if !unknown.is_empty() {
         for (number, users) in session.replies_without_fault_count(&unknown, PrintUsers) {
             let users = Rc::new(Inventory::new(number, users));
-            session.recent_users.by_server.insert(number, Fetched { users, requested_at, directives });
+            let fetched = Fetched { users, reused_names: None, requested_at, directives };
+            session.recent_users.by_server.insert(number, fetched);
         }
     }
 

@@ -178,6 +178,8 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         mut prepared: PreparedChange,
         request: &PreparedRequest<O>,
     ) -> Result<(), Stop> {
+        self.change.reuses.iter().try_for_each(|reuse| reuse.check(prepared.servers()))?;
+
         // For `shareKey`, a user ID must mean the same user on all servers. That may still be unchecked on a server,
         // for example one that was down at first, so check it now. Any request to a server ends the reservation that
         // the dry run has taken there, so the commit must then reserve again.

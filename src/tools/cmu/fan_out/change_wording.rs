@@ -2,7 +2,7 @@
 //! *repair* a server that has missed the change. The module `change` runs the command.
 
 use super::share::CheckedShare;
-use crate::tools::cmu::compare::format_servers;
+use crate::tools::cmu::compare::{Reuse, format_servers};
 use crate::tools::cmu::failure::{FailureContext, default_context};
 use crate::tools::cmu::prompt::{self, RETRY_IGNORE_ABORT};
 use client::cluster::{ChangeOutcome, Choice, ServerError};
@@ -29,6 +29,8 @@ pub(in crate::tools::cmu) struct Change {
     pub(in crate::tools::cmu) already_done: Option<AlreadyDone>,
     /// The user whom `createUser` creates. Some servers may already have that user, with another password.
     pub(in crate::tools::cmu) new_user: Option<NewUser>,
+    /// The clusters in which `createUser` must reach all members or none.
+    pub(in crate::tools::cmu) reuses: Vec<Reuse>,
     /// The users of `shareKey`, whose IDs must be checked on each server before it commits.
     pub(in crate::tools::cmu) share: Option<CheckedShare>,
     /// The servers that are known not to need the change, and are not asked.
@@ -78,6 +80,7 @@ impl Change {
             is_own_password: false,
             already_done: None,
             new_user: None,
+            reuses: Vec::new(),
             share: None,
             skipped: Vec::new(),
         }

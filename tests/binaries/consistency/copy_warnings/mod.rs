@@ -360,7 +360,7 @@ fn check(cases: &[Case]) {
 }
 
 /// Makes a copy that is accepted, and returns its standard error, without what `syncHSM` shows before its prompt.
-/// The note on replication is left out, too, because `kept_shares` tests it.
+/// The note on replication is left out, too, because `kept_shares` tests it, and so is the summary of failed lines.
 fn warnings(family: &Family, role: Role, command: &str) -> String {
     let copied = copy(family, role, command);
     // The console fails if the named server itself still differs.
@@ -370,7 +370,7 @@ fn warnings(family: &Family, role: Role, command: &str) -> String {
     let is_preview =
         |line: &str| ["The servers form", "Plan for", "  "].iter().any(|start| line.starts_with(start));
     let is_note = |line: &str| {
-        ["The copy reaches", "To copy there now", "To give every HSM"]
+        ["The copy reaches", "To copy there now", "To give every HSM", "stdin:"]
             .iter()
             .any(|start| line.starts_with(start))
     };

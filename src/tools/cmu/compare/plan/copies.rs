@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{HeldBack, Name, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
-use protocol::direction::{Objection, Planned};
+use protocol::direction::{Kept, Objection, Planned};
 use protocol::key::{KeyHandle, MAX_KEYS};
 use protocol::masked::OnConflict;
 use protocol::right::Right;
@@ -211,6 +211,10 @@ impl Planner<'_> {
             self.skip_key(key.handle, self.held_back(Some(right), objection));
         }
         for kept in plan.kept {
+            if let Kept::Right(Right::Share(name)) = &kept {
+                let sharee = Name::new(UserType::Cu, name);
+                self.plan.kept_sharees.extend((!source.users.contains_key(&sharee)).then_some(sharee));
+            }
             self.skip_key(key.handle, SkipReason::Kept(kept.clone()));
             self.plan.kept.entry(key.handle).or_default().push(kept);
         }

@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{CopyPlan, Deleting, Inventories, Items, Name, Planner, SkipReason, Skipped};
 use crate::tools::cmu::Session;
-use client::cluster::{Peers, peers};
+use crate::tools::cmu::compare::reused_names::members_of;
+use client::cluster::Peers;
 use protocol::compare::KeyFingerprint;
 use protocol::direction::Objection;
 use protocol::key::{KeyHandle, MAX_KEYS};
@@ -142,7 +143,7 @@ pub(in crate::tools::cmu) const CAN_LOG_IN: &str = "; such a user can still log 
 
 /// Takes a user's deletion out of the plans for another cluster unless it reaches all members of that cluster. Users do
 /// not replicate, so the cluster's members would otherwise differ. In the source's own cluster they differ already.
-pub(in crate::tools::cmu) fn keep_clusters_whole(
+pub(super) fn keep_clusters_whole(
     session: &mut Session<'_>,
     inventories: &Inventories,
     source: usize,
@@ -155,9 +156,7 @@ pub(in crate::tools::cmu) fn keep_clusters_whole(
         if plan.deleted_users.is_empty() || evidence.are_fellows(source, plan.destination) {
             continue;
         }
-        let config = session.cluster.addresses();
-        let Peers { listed, unlisted } =
-            session.without_fault_count(async |cluster| peers(cluster, &config, plan.destination).await);
+        let Peers { listed, unlisted } = members_of(session, evidence, plan.destination);
         let obstacle = |name: &Name| {
             if !unlisted.is_empty() {
                 return Some(
@@ -165,11 +164,7 @@ pub(in crate::tools::cmu) fn keep_clusters_whole(
                         .to_owned(),
                 );
             }
-            // Two clusters behind tunnels can list the same addresses.
-            let members = listed
-                .iter()
-                .filter(|it| !evidence.has_asked(**it) || evidence.are_fellows(**it, plan.destination));
-            members.copied().find_map(|member| match deleting.get(&member) {
+            listed.iter().copied().find_map(|member| match deleting.get(&member) {
                 _ if !evidence.has_asked(member) => {
                     Some(format!("server {member} of its cluster could not be asked"))
                 }

@@ -1,45 +1,70 @@
 //! Finds what the source of a copy has missed in its own cluster. A clone that matches such a source still lacks a part
 //! of that cluster.
 
-use super::{CopyPlan, Deleting, Inventories, Inventory, Items, Name, Selection, Wanted, plan};
+use super::{Deleting, Inventories, Inventory, Items, Name, Selection, Wanted, plan};
 use crate::tools::advice::has_newer_credentials;
 use protocol::compare::KeyFingerprint;
 use protocol::direction::{Restoring, Route};
+use protocol::key::KeyHandle;
 
-/// Returns, for each other member of the source's cluster that is ahead of the source, the number of that member, and
-/// the users and keys in which it is ahead. If the command copies only within that cluster, no member counts.
+/// A member of the source's cluster that is ahead of the source.
+pub(in crate::tools::cmu) struct Missed {
+    pub(in crate::tools::cmu) member: usize,
+    /// The users and keys in which the member is ahead.
+    pub(in crate::tools::cmu) items: Vec<Items>,
+    /// Whether the member has deleted any of them.
+    pub(in crate::tools::cmu) has_deletions: bool,
+}
+
+/// Returns the members that are ahead of the source in what the operator has `wanted`. If the command copies only within
+/// the source's cluster, no member counts.
 pub(in crate::tools::cmu) fn missed_by_source(
     inventories: &Inventories,
     source: &Inventory,
-    selection: &Selection,
-) -> Vec<(usize, Vec<Items>)> {
+    wanted: &Wanted,
+) -> Vec<Missed> {
     let Inventories { compared, fellows, evidence, .. } = inventories;
     let is_fellow = |inventory: &&Inventory| evidence.are_fellows(source.number, inventory.number);
     if compared.iter().all(|inventory| is_fellow(&inventory)) {
         return Vec::new();
     }
-    let wanted =
-        Wanted { selection: selection.clone(), restoring: Restoring::Nothing, deleting: Deleting::Nothing };
+    // Even if only keys are wanted, the source may need a user before it can have her keys.
+    let everything = Wanted {
+        selection: Selection::Everything,
+        restoring: Restoring::Nothing,
+        deleting: Deleting::Nothing,
+    };
     let catch_up = |member: &Inventory| {
         // Where the two only differ, and nothing shows that the member is the newer one, the source is taken to be right.
-        let is_newer_user = |name: &Name| {
+        let is_newer_user = |name: &&Name| {
             let both = member.details(name).zip(source.details(name));
             both.is_none_or(|(its, own)| has_newer_credentials(its, own))
         };
-        let is_newer_key = |handle| {
+        let is_newer_key = |handle: &&KeyHandle| {
             let route = Route { source: source.number, destination: member.number };
             let forwards =
                 |key: &KeyFingerprint| evidence.plan_key(key.reference(), route, Restoring::Nothing);
-            source.keys.get(handle).is_none_or(|key| {
+            source.keys.get(**handle).is_none_or(|key| {
                 forwards(key).is_ok_and(|plan| !plan.kept.is_empty() || !plan.held_back.is_empty())
             })
         };
-        let CopyPlan { users, keys, .. } = plan([member, source], evidence, &wanted, None);
-        let users = users.iter().map(|(_, name, _)| name).filter(|name| is_newer_user(name));
-        let keys = keys.iter().map(|(handle, ..)| *handle).filter(|handle| is_newer_key(*handle));
-        let items =
-            Items::merged([Items::Users(users.cloned().collect()), Items::Keys(keys.collect())].iter());
-        (!items.is_empty()).then_some((member.number, items))
+        let is_wanted_key = |handle: &&KeyHandle| {
+            let owner = [member, source].into_iter().find_map(|it| it.owner(it.keys.get(**handle)?));
+            owner.is_some_and(|owner| wanted.selection.has_keys_of(owner))
+        };
+
+        let back = plan([member, source], evidence, &everything, None);
+        let deleted = back.deleted_on_source().filter(|_| wanted.deleting == Deleting::AsSource);
+        let users = back.users.iter().map(|(_, name, _)| name).filter(is_newer_user);
+        let users =
+            users.chain(deleted.clone().flat_map(Items::users)).filter(|_| wanted.selection.has_users());
+        let keys = back.keys.iter().map(|(handle, ..)| handle).filter(is_newer_key);
+        let keys = keys.chain(deleted.clone().flat_map(Items::keys)).filter(is_wanted_key);
+        let items = Items::merged(
+            [Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())].iter(),
+        );
+        let has_deletions = deleted.count() > 0;
+        (!items.is_empty()).then_some(Missed { member: member.number, items, has_deletions })
     };
     let members = compared.iter().chain(fellows).filter(is_fellow);
     members.filter(|member| member.number != source.number).filter_map(catch_up).collect()

@@ -7,6 +7,7 @@
 mod copies;
 mod deletions;
 mod missed;
+mod successors;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -24,8 +25,8 @@ use protocol::right::Right;
 use protocol::search::KeyRef;
 use protocol::user::UserId;
 
-pub(in crate::tools::cmu) use deletions::{CAN_LOG_IN, keep_clusters_whole};
-pub(in crate::tools::cmu) use missed::missed_by_source;
+pub(in crate::tools::cmu) use deletions::CAN_LOG_IN;
+pub(in crate::tools::cmu) use missed::{Missed, missed_by_source};
 
 /// What the operator wants a plan to do.
 #[derive(Clone, Debug)]
@@ -67,6 +68,8 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) key_terms: BTreeMap<KeyHandle, Planned>,
     /// What each key keeps although the source's key differs.
     pub(in crate::tools::cmu) kept: BTreeMap<KeyHandle, Vec<Kept>>,
+    /// The users of the kept shares whom the source lacks.
+    pub(in crate::tools::cmu) kept_sharees: BTreeSet<Name>,
     /// The users whom the destination has too, and whose copy only passes on their life. They are no difference.
     pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
     /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
@@ -75,8 +78,8 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) successors: BTreeMap<UserId, Vec<KeyHandle>>,
     /// The keys to delete in handle order, each with the server that can prove its deletion.
     pub(in crate::tools::cmu) deleted_keys: Vec<(KeyRef, usize)>,
-    /// Those of these keys that must go before the copies. The others go afterwards, so that a destination never has
-    /// neither a rotated key nor its replacement.
+    /// Those of these keys that must go before the copies. The others go afterwards, so that a source that fails halfway
+    /// does not leave the destination with neither a rotated key nor its replacement.
     pub(in crate::tools::cmu) deleted_first: BTreeSet<KeyHandle>,
     pub(in crate::tools::cmu) deleted_users: BTreeMap<Name, RepeatUserDeletion>,
     pub(in crate::tools::cmu) skipped: Vec<Skipped>,
@@ -183,8 +186,19 @@ pub(in crate::tools::cmu) fn plan_all(
         plan([source, destination], &inventories.evidence, wanted, login.as_ref())
     };
     let mut plans: Vec<_> = destinations.map(plan).collect();
-    keep_clusters_whole(session, inventories, source.number, &mut plans);
+    fit_to_clusters(session, inventories, source.number, &mut plans);
     plans
+}
+
+/// Takes out of each plan what is only safe together with another member's plan. Call this again after dropping a plan.
+pub(in crate::tools::cmu) fn fit_to_clusters(
+    session: &mut Session<'_>,
+    inventories: &Inventories,
+    source: usize,
+    plans: &mut [CopyPlan],
+) {
+    successors::withhold_keys_of_successors(session, inventories, source, plans);
+    deletions::keep_clusters_whole(session, inventories, source, plans);
 }
 
 /// Plans what makes the destination match the source. `login` is this console's user on the destination.
@@ -205,11 +219,9 @@ fn plan(
         skipped_users: BTreeMap::new(),
         skipped_keys: BTreeMap::new(),
     };
-    let has_users = source.shows_users()
-        && destination.shows_users()
-        && matches!(wanted.selection, Selection::Everything | Selection::Users);
+    let has_users = source.shows_users() && destination.shows_users() && wanted.selection.has_users();
 
-    // Deleted keys make room, and a user can go only after her keys.
+    // The copies may need the places of deleted keys, and a user can go only after her keys.
     let obsolete_keys = planner.plan_key_deletions();
     if has_users {
         planner.plan_users();
@@ -236,6 +248,10 @@ struct Planner<'a> {
 }
 
 impl Selection {
+    fn has_users(&self) -> bool {
+        matches!(self, Self::Everything | Self::Users)
+    }
+
     fn has_keys_of(&self, owner: &Name) -> bool {
         match self {
             Self::Everything | Self::Keys => true,

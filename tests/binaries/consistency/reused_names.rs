@@ -1,0 +1,133 @@
+//! A deleted user never gets the keys of a new user of her name.
+//!
+//! Servers 0 and 1 are a cluster, and servers 2 and 3 its clone. They do not replicate.
+
+use std::path::Path;
+
+use testutils::cluster::CO_PASSWORD;
+use testutils::family::Family;
+use testutils::process::{Exited, cli, console, run, utf8};
+
+use super::direction::{servers_with, steps, with_successor};
+
+const CREATE: &str = "createUser CU carol crypto123";
+const REFUSAL: &str = "reused on all";
+
+/// Runs a line as a CO, with every option that lets a change pass over a server.
+fn ignoring(config: &Path, line: &str) -> Exited {
+    let options = ["--yes", "--on-refusal", "ignore", "--allow-unreachable"];
+    run(console(&options).arg(config), &format!("loginHSM CO admin {CO_PASSWORD}\n{line}\n"))
+}
+
+fn run_cli(config: &Path, command: &str) -> Exited {
+    let mut program = cli(&["--config", utf8(config)]);
+    for prefix in ["", "DESTINATION_"] {
+        program.env(format!("{prefix}CLOUDHSM_ROLE"), "admin");
+        program.env(format!("{prefix}CLOUDHSM_PIN"), format!("admin:{CO_PASSWORD}"));
+    }
+    run(program.args(command.split(' ')), "")
+}
+
+fn create_in_cli(family: &Family) -> Exited {
+    let command = "--allow-unreachable user create --username carol --role crypto-user --password crypto123";
+    run_cli(&family.clusters[0].path("cloudhsm-pkcs11.cfg"), command)
+}
+
+/// Returns a family in which bob's successor shares key 6, which has been renamed. The clone has the deleted bob.
+fn with_successors_share(password: &str) -> Family {
+    let family = with_successor(password);
+    family.play_on(0, "CU alice crypto123", "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
+    family
+}
+
+#[test]
+fn a_name_is_not_reused_while_a_member_is_missing_or_has_the_deleted_user() {
+    let mut family = Family::start();
+    let east = family.clusters[0].config();
+    family.administer(0, &format!("{CREATE}\nserver 0\ndeleteUser CU carol")).with_code(0);
+
+    let unlisted = ignoring(&family.config_of(0), CREATE).stdout;
+    assert!(unlisted.contains(REFUSAL) && unlisted.contains("--all-members"), "{unlisted}");
+    let mut hint = String::new();
+    for is_down in [true, false] {
+        if is_down {
+            family.stop(1)
+        } else {
+            family.restart(1)
+        }
+        for refused in [create_in_cli(&family), ignoring(&east, CREATE)] {
+            assert!(refused.code != Some(0) && refused.stdout.contains(REFUSAL), "{}", refused.stdout);
+            hint = refused.stdout;
+        }
+    }
+    assert_eq!(servers_with(&family, "carol"), [1]);
+
+    family.administer(0, &format!("{}\n{CREATE}", steps(&hint, "complete the deletion"))).with_code(0);
+    assert_eq!(servers_with(&family, "carol"), [0, 1]);
+}
+
+#[test]
+fn new_names_repeated_scripts_server_mode_and_partial_creations_work_as_ever() {
+    let mut family = Family::start();
+    let east = family.clusters[0].config();
+    for _ in 0..2 {
+        family.administer(0, &format!("{CREATE}\ndeleteUser CU carol")).with_code(0);
+    }
+
+    family.administer(0, &format!("server 0\n{CREATE}")).with_code(0);
+    create_in_cli(&family).with_code(0);
+    family.administer(0, &format!("deleteUser CU carol\nserver 1\n{CREATE}")).with_code(0);
+    ignoring(&east, CREATE);
+    assert_eq!(servers_with(&family, "carol"), [0, 1]);
+
+    family.stop(1);
+    ignoring(&east, "createUser CU dave crypto123");
+    family.restart(1);
+    assert_eq!(servers_with(&family, "dave"), [0]);
+}
+
+#[test]
+fn no_copy_enters_a_cluster_in_which_any_member_has_the_deleted_user() {
+    for (copy, code) in [("syncKey 6 2", 1), ("syncHSM 2 keys", 4)] {
+        let mut family = with_successors_share("crypto456");
+        family.play("server 0\nsyncUser bob 2").with_code(0);
+
+        let refused = family.play(&format!("server 0\n{copy}")).with_code(code).stdout;
+        assert!(refused.contains("server 3 still has a deleted user bob(CU)"), "{refused}");
+        family.stop(3);
+        let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{copy}\n");
+        let silent = family.play_with(&["--allow-unreachable", "--on-error", "continue"], &lines).stdout;
+        assert!(silent.contains("server 3 may still have a deleted user"), "{silent}");
+        family.restart(3);
+        assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+
+        let repair = steps(&refused, "first copy the new one");
+        family.play(&format!("server 0\n{repair}\n{copy}\n{copy}")).with_code(0);
+        assert_eq!(servers_with(&family, "renamed"), [0, 1, 2]);
+    }
+}
+
+#[test]
+fn key_replicate_waits_for_the_successor_too() {
+    let family = with_successors_share("crypto456");
+    let config = family.config_for_cli();
+    let copy = "key replicate --filter key-reference=6 --source-cluster-id east --destination-cluster-id west --replace";
+
+    let refused = run_cli(&config, copy).with_code(1).stdout;
+
+    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+    run_cli(&config, steps(&refused, "first copy the new user").trim_end_matches('"')).with_code(0);
+    run_cli(&config, copy).with_code(0);
+    assert_eq!(servers_with(&family, "renamed"), [0, 1, 2, 3]);
+}
+
+#[test]
+fn a_co_copies_the_key_if_both_users_have_the_same_credentials() {
+    let family = with_successors_share("crypto123");
+
+    let refused = family.play_with(&[], "loginHSM CU alice crypto123\nserver 0\nsyncKey 6 2\n").with_code(1);
+
+    assert!(refused.stdout.contains("let a CO copy the key"), "{}", refused.stdout);
+    family.play("server 0\nsyncKey 6 2\nsyncKey 6 2").with_code(0);
+    assert_eq!(servers_with(&family, "renamed"), [0, 1, 2]);
+}
