@@ -158,7 +158,10 @@ impl Oracle {
             }
             match words[1..] {
                 ["pull"] => self.pulls.push((member, self.changes.len())),
-                ["createUser", _] => self.overwritten.extend(had.difference(&has).cloned()),
+                // A new user who ends a lost user's shares ends those of all keys, as a deletion does.
+                ["createUser", name] if !had.is_subset(&has) => {
+                    self.overwritten.extend(KEYS.map(|key| format!("{key}/{name}")));
+                }
                 ["delete", key] => note(key, true, None),
                 ["deleteUser", name] => {
                     note(name, true, earlier(name));

@@ -59,10 +59,8 @@ const CHANGES: [Change; 5] = [
 
 #[test]
 fn no_copy_undoes_a_change_whose_commit_is_under_way() {
-    for_each_pair(|change, copy| {
-        if change.is_left_alone_by(copy) {
-            return;
-        }
+    // `syncHSM` extracts nothing while only its source lacks a change.
+    for change @ Change { copy, .. } in &CHANGES {
         let stage = Stage::new();
         let (relay, changing, copying) = stage.overlap(change, copy);
         relay.wait_for_extraction();
@@ -73,7 +71,7 @@ fn no_copy_undoes_a_change_whose_commit_is_under_way() {
         changing.end().with_code(0);
         copying.end().with_code(change.exit_code_of(copy));
         stage.assert_everywhere(change, copy);
-    });
+    }
 }
 
 #[test]
@@ -92,10 +90,8 @@ fn no_copy_undoes_a_change_during_its_prompt() {
 
 #[test]
 fn a_commit_fails_if_a_copy_has_outlasted_its_lease() {
-    for_each_pair(|change, copy| {
-        if change.is_left_alone_by(copy) {
-            return;
-        }
+    // `syncHSM` extracts nothing while only its source lacks a change.
+    for change @ Change { copy, .. } in &CHANGES {
         let stage = Stage::new();
         let (relay, changing, copying) = stage.overlap(change, copy);
         copying.end().with_code(0);
@@ -105,7 +101,7 @@ fn a_commit_fails_if_a_copy_has_outlasted_its_lease() {
         assert!(output.contains(RESERVED) && output.contains("was NOT done on server 0"), "{output}");
         // The option still applies to a commit.
         assert!(output.contains("):I\n"), "{output}");
-    });
+    }
 }
 
 #[test]
@@ -200,12 +196,6 @@ fn for_each_pair(test: fn(&Change, &str)) {
 }
 
 impl Change {
-    /// Returns whether a copy extracts nothing while only its source lacks this change.
-    fn is_left_alone_by(&self, copy: &str) -> bool {
-        ["changePswd", "deleteUser", "guest 0"].iter().any(|word| self.line.contains(word))
-            && copy.starts_with("syncHSM")
-    }
-
     /// Returns the exit code of a copy that follows this change. Only that of a deleted user fails.
     fn exit_code_of(&self, copy: &str) -> i32 {
         i32::from(self.line == OF_USER.line && copy == OF_USER.copy)

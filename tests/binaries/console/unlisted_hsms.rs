@@ -65,8 +65,7 @@ fn configure_is_not_suggested_for_a_file_with_two_clusters() {
             of.port
         )
     };
-    let clusters = "The servers form 2 clusters: server 0; server 1\n".to_owned();
-    assert_eq!(cluster.play("quit\n").with_code(0).stderr, clusters + &warning(&cluster) + &warning(&clone));
+    assert_eq!(cluster.play("quit\n").with_code(0).stderr, warning(&cluster) + &warning(&clone));
 }
 
 #[test]

@@ -78,10 +78,7 @@ fn the_help_has_the_terms_and_defaults_of_the_manual() {
             assert!(!help.contains(term), "{program}: {term}");
         }
     }
-    assert!(
-        unwrapped(&output("cloudhsm_mgmt_util check", &["--help"]))
-            .contains("test cluster; stop on any other]")
-    );
+    assert!(unwrapped(&output("cloudhsm_mgmt_util check", &["--help"])).contains("[default: continue]"));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use protocol::user::UserType;
 /// Each cluster numbers its HSMs from 0, so the evidence has the destination's HSMs under their numbers plus this.
 const DESTINATION_OFFSET: usize = 1 << 16;
 
-/// Those users of a key who have the name of a user whom the source's cluster has deleted.
+/// The users of a key who have the name of a user whom the source's cluster has deleted.
 pub(super) struct Successors {
     accounts: Vec<Account>,
     source_hsm: usize,

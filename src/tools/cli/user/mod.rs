@@ -103,6 +103,28 @@ impl UserOptions {
         Ok(self.entries(lists))
     }
 
+    /// Call this if `user create` cannot reach all HSMs. One that is left out may have missed the deletion of a user of
+    /// this name, who would then get the new user's keys. `reachable` has the numbers of the HSMs that respond.
+    fn refuse_reused_name(
+        &self,
+        session: &mut Session<'_>,
+        mut reachable: impl Iterator<Item = usize>,
+    ) -> Result<(), CliError> {
+        if !session.is_lasting {
+            return Ok(());
+        }
+        let account = Account::new(self.role.user_type(), &self.username);
+        let evidence = recall(session, RecallPast { users: vec![account.clone()], keys: Vec::new() });
+        if reachable.any(|number| evidence.is_first_reuse(&account, number)) {
+            return Err(CliError::new(
+                "A user of this name was deleted, so the name is reused on all HSMs or on none. When all HSMs are \
+                 running, complete the deletion with user delete if user list still shows the user. To bring the same \
+                 user back instead, use createUser in the server mode of cloudhsm_mgmt_util",
+            ));
+        }
+        Ok(())
+    }
+
     fn entries(&self, lists: Vec<(usize, Vec<UserRow>)>) -> BTreeMap<usize, Option<UserRow>> {
         let find_user = |users: Vec<UserRow>| users.into_iter().find(|user| self.is(user));
         lists.into_iter().map(|(number, users)| (number, find_user(users))).collect()
@@ -186,7 +208,7 @@ impl Create {
             return Err(Refusal::UserExists.into());
         }
         if !hsms_with_user.is_empty() || found.len() < session.cluster().members().len() {
-            self.refuse_reused_name(session, found.keys().copied())?;
+            self.user.refuse_reused_name(session, found.keys().copied())?;
         }
         for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
             check_password(session, number, user, &password)?;
@@ -196,28 +218,6 @@ impl Create {
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);
         session.change(&hsms_with_user, CreateUser { user_type, name, password, second_factor: None })?;
         success(self.user.shown())
-    }
-
-    /// Call this if the creation cannot reach all HSMs. One that is left out may have missed the deletion of a user of
-    /// this name, who would then get the new user's keys. `reachable` has the numbers of the HSMs that respond.
-    fn refuse_reused_name(
-        &self,
-        session: &mut Session<'_>,
-        mut reachable: impl Iterator<Item = usize>,
-    ) -> Result<(), CliError> {
-        if !session.is_lasting {
-            return Ok(());
-        }
-        let account = Account::new(self.user.role.user_type(), &self.user.username);
-        let evidence = recall(session, RecallPast { users: vec![account.clone()], keys: Vec::new() });
-        if reachable.any(|number| evidence.is_first_reuse(&account, number)) {
-            return Err(CliError::new(
-                "A user of this name was deleted, so the name is reused on all HSMs or on none. When all HSMs are \
-                 running, complete the deletion with user delete if user list still shows the user. To bring the same \
-                 user back instead, use createUser in the server mode of cloudhsm_mgmt_util",
-            ));
-        }
-        Ok(())
     }
 }
 

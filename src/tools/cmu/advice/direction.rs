@@ -94,7 +94,7 @@ pub(in crate::tools::cmu) fn kept_repairs(
         let mut keys = held_rights(plan, false);
         keys.extend(plan.kept.keys());
         keys.into_iter()
-            .filter(|key| !outdated.contains(key))
+            .filter(|key| !outdated.contains(key) && !plan.without_users.contains(key))
             .map(|key| format!("syncKey {key} {}", plan.destination))
     });
     let mut lines = Vec::from_iter(exact_copies);

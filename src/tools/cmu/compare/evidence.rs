@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use super::differing_keys::visit_differing_keys;
-use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::{Session, Stop};
@@ -14,18 +13,23 @@ use client::cluster::ServerError;
 use protocol::direction::{Evidence, MAX_RECALLED, Past, RecallPast};
 
 /// Returns the evidence about the `compared` servers, and the failures of those among them that have not responded.
+/// `fellows` are the other members of the source's cluster.
 ///
 /// The requests do not count toward an injected fault, because they are sent only if something differs.
 pub(super) fn fetch_evidence(
     session: &mut Session<'_>,
-    Inventories { compared, fellows, .. }: &Inventories,
+    compared: &[Inventory],
+    fellows: &[Inventory],
 ) -> Result<(Evidence, Vec<(usize, ServerError)>), Stop> {
     let is_compared = |number: &usize| compared.iter().any(|inventory| inventory.number == *number);
+    let is_fellow = |number: &usize| fellows.iter().any(|inventory| inventory.number == *number);
+    // If the compared servers are equal, the only question is whether the source is behind its own cluster.
+    let asks_all = fellows.is_empty() || !requests(&Vec::from_iter(compared)).is_empty();
     let mut evidence = Evidence::default();
     let mut failures = Vec::new();
     let mut witnesses = Vec::new();
     for (cluster, members) in session.clusters().into_iter().enumerate() {
-        if members.iter().any(is_compared) {
+        if members.iter().any(is_compared) && (asks_all || members.iter().any(is_fellow)) {
             let can_ask = |number: &usize| is_compared(number) || current_user(session, *number).is_some();
             witnesses.extend(members.into_iter().filter(can_ask).map(|number| (number, cluster)));
         }

@@ -94,7 +94,7 @@ pub(in crate::tools::cmu) fn fetch_inventories(
     };
     limit_to_one_crypto_user(session, &mut inventories, source);
     inventories.fellows = fetch_fellows(session, scope, source, inventories.crypto_user.as_ref())?;
-    let (evidence, failures) = fetch_evidence(session, &inventories)?;
+    let (evidence, failures) = fetch_evidence(session, &inventories.compared, &inventories.fellows)?;
     inventories.evidence = evidence;
     for (number, failure) in failures {
         session.tally.failed(number, &failure);

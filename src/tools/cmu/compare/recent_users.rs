@@ -30,7 +30,7 @@ pub(crate) struct RecentUsers {
 
 struct Fetched {
     users: Rc<Inventory>,
-    /// Those of the users who have the name of a deleted user, once the server has been asked for that.
+    /// The users who have the name of a deleted user, once the server has been asked for that.
     reused_names: Option<Vec<Name>>,
     requested_at: Instant,
     /// The number of directives that had run when the users were requested.

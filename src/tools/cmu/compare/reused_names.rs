@@ -99,7 +99,7 @@ pub(in crate::tools::cmu) fn check_users_of_key(
         .map_or(Ok(()), |reason| Err(Stop::failed(format!("Key {handle}: {reason}"))))
 }
 
-/// Returns those of the source's `successors` whose keys must not enter the cluster of `destination`, each with the
+/// Returns the `successors` on the source whose keys must not enter the cluster of `destination`, each with the
 /// reason. `is_planned` tells whether a user will be copied to a server before the keys are.
 pub(super) fn find_obstacles(
     session: &mut Session<'_>,

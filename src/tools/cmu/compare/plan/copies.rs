@@ -207,6 +207,10 @@ impl Planner<'_> {
             return Err(conflict(format!("its users are missing on the destination: {absent}")));
         }
 
+        if owner.into_iter().chain(source.shared_with(key)).any(|it| !self.destination.users.contains_key(it))
+        {
+            self.plan.without_users.insert(key.handle);
+        }
         for (right, objection) in plan.held_back {
             self.skip_key(key.handle, self.held_back(Some(right), objection));
         }

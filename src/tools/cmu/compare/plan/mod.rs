@@ -70,6 +70,8 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) kept: BTreeMap<KeyHandle, Vec<Kept>>,
     /// The users of the kept shares whom the source lacks.
     pub(in crate::tools::cmu) kept_sharees: BTreeSet<Name>,
+    /// The keys that `syncKey` cannot copy yet, because the destination lacks one of their users.
+    pub(in crate::tools::cmu) without_users: BTreeSet<KeyHandle>,
     /// The users whom the destination has too, and whose copy only passes on their life. They are no difference.
     pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
     /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
@@ -78,7 +80,7 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) successors: BTreeMap<UserId, Vec<KeyHandle>>,
     /// The keys to delete in handle order, each with the server that can prove its deletion.
     pub(in crate::tools::cmu) deleted_keys: Vec<(KeyRef, usize)>,
-    /// Those of these keys that must go before the copies. The others go afterwards, so that a source that fails halfway
+    /// The deleted keys that must go before the copies. The others go afterwards, so that a source that fails halfway
     /// does not leave the destination with neither a rotated key nor its replacement.
     pub(in crate::tools::cmu) deleted_first: BTreeSet<KeyHandle>,
     pub(in crate::tools::cmu) deleted_users: BTreeMap<Name, RepeatUserDeletion>,
