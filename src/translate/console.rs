@@ -241,7 +241,7 @@ fn share(words: &Words<'_>, state: &mut State) -> Vec<Line> {
 fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State) -> Vec<Line> {
     let (Some(source), Ok(destination)) = (state.selected_server, words.required("server-number").parse())
     else {
-        return state.record_gap("it needs server mode");
+        return state.record_gap("it needs server mode, and the number of one destination");
     };
     if state.login.is_none() || source == destination {
         return state.record_gap("it needs a login and a second server");

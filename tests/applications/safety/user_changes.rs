@@ -8,10 +8,10 @@ use super::on_lasting_cluster;
 fn a_change_in_server_mode_names_the_members_that_lack_it() {
     on_lasting_cluster(
         3,
-        r#"follow() { co 'server 2' "$(grep -o "syncUser $1 0" notes)" "$(grep -o "syncUser $1 1" notes)"; co compareHSM; }
+        r#"follow() { co 'server 2' "$(grep -o "syncUser $1 .*" notes)"; co compareHSM; }
         for name in dave erin; do
             co 'server 2' "createUser CU $name crypto12" > output 2> notes
-            grep -x "$name(CU) is still missing on servers 0,1: syncUser $name 0, then syncUser $name 1" notes
+            grep -x "$name(CU) is still missing on servers 0,1: syncUser $name 0,1" notes
             fails grep missing output
             follow $name
         done

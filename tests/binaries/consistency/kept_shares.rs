@@ -161,8 +161,8 @@ fn the_note_of_a_test_cluster_promises_no_replication_and_fits_two_lines() {
     };
 
     assert!(copy(1).is_empty());
-    assert_eq!(copy(3), [&statement("servers 2,3"), "To copy there now: syncKey 6 2, then syncKey 6 3"]);
-    assert_eq!(copy(9), [&statement("servers 2-9"), "Copy to each HSM, as in: syncKey 6 2"]);
+    assert_eq!(copy(3), [&statement("servers 2,3"), "To copy there now: syncKey 6 2,3"]);
+    assert_eq!(copy(9), [&statement("servers 2-9"), "To copy there now: syncKey 6 2-9"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod blocked_keys;
 mod compared_state;
 mod copy_warnings;
+mod destination_lists;
 mod direction;
 mod drills;
 mod ended_logins;

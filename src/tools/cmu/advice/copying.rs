@@ -3,7 +3,7 @@
 use super::failed_command::FailedCommand;
 use super::steps::{Steps, as_officer};
 use crate::tools::cmu::arguments::user_ref::{UserLists, UserRef};
-use crate::tools::cmu::compare::format_servers;
+use crate::tools::cmu::compare::{format_ranges, format_servers};
 use crate::tools::cmu::{Row, Session};
 
 /// The caveat before a suggested copy, if the operator has not chosen a source. The console cannot tell whether a
@@ -40,13 +40,14 @@ pub(super) fn copy_users(
     let mut names = Vec::new();
     for row in users.iter().filter_map(|user| user.find(rows)) {
         let user = UserRef::exactly(row.user_type, &row.name);
-        for number in lacking.iter().filter(|number| user.find(lists.of(**number)).is_none()) {
-            steps = steps.on_server(source, format!("syncUser {} {number}", UserRef::naming(row, rows)));
+        let list =
+            format_ranges(lacking.iter().copied().filter(|number| user.find(lists.of(*number)).is_none()));
+        if !list.is_empty() {
+            steps = steps.on_server(source, format!("syncUser {} {list}", UserRef::naming(row, rows)));
             names.push(user.to_string());
         }
     }
 
-    names.dedup();
     let verb = if names.len() == 1 { "is" } else { "are" };
     let caveat = if failed.source.is_some() { "" } else { MAY_UNDO };
     (!names.is_empty()).then(|| {
@@ -68,10 +69,8 @@ pub(super) fn missing_key(session: &Session<'_>, failed: &FailedCommand<'_>, lac
     let Some((source, handle)) = session.scope().into_iter().find(has_key).zip(failed.key) else {
         return "To see the keys and their handles: listKeys".to_owned();
     };
-    let mut steps = Steps::new(session);
-    for number in lacking {
-        steps = steps.on_server(source, format!("syncKey {handle} {number}"));
-    }
+    let line = format!("syncKey {handle} {}", format_ranges(lacking.iter().copied()));
+    let steps = Steps::new(session).on_server(source, line);
     format!("{MAY_UNDO}Key {handle} is missing on {}: {}", format_servers(lacking), steps.text())
 }
 

@@ -3,6 +3,7 @@
 //! The simple arguments are declared here. An argument with rules of its own, such as a password, has its own module.
 
 pub(super) mod attribute;
+pub(super) mod destinations;
 pub(super) mod password;
 pub(super) mod rules;
 pub(super) mod user_ref;

@@ -8,8 +8,9 @@ use serde_json::Value;
 
 use crate::tools::cmu::advice::direction::{catching_up, kept_repairs, source_repairs};
 use crate::tools::cmu::advice::sharing::for_ended_quorum;
+use crate::tools::cmu::arguments::USER_ID;
+use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
     CopyPlan, Deleting, Inventories, Labels, Missed, Name, Selection, Wanted, fetch_inventories,
@@ -20,9 +21,7 @@ use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::transfer::dry_run::DryRun;
-use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_users, execute_plans};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
@@ -36,12 +35,12 @@ use protocol::user::UserType;
 pub(super) static COMMAND: Command = Command {
     name: "syncHSM",
     intent: Intent::Change,
-    arguments: &[DESTINATION, CHOICE, DELETE, RESTORE],
+    arguments: &[DESTINATIONS, CHOICE, DELETE, RESTORE],
     summary: "Copy all users and keys to other servers (server mode)",
     description: "\
-Copies users and keys from the selected server to another server, or to all others. You can restrict this to users,
-to keys, or to the keys of one user, given by name or by ID on the selected server. You must be logged in on all of
-these servers. A CO can copy users and keys; a CU only their own keys.
+Copies users and keys from the selected server to another server, to a list such as 3-5 or 3,4, or to all others. You
+can restrict this to users, to keys, or to the keys of one user, given by name or by ID on the selected server. You must
+be logged in on all of these servers. A CO can copy users and keys; a CU only their own keys.
 
 The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
 and prompts for confirmation. Users are copied before their keys. No key is replaced by a different key with the same
@@ -62,7 +61,7 @@ is also 4 if the selected server is behind a member of its own cluster.",
     successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertKeys>().in_server_mode()),
     build: |args| {
-        let destination = if args.has(&ALL) { None } else { Some(args.number(&SERVER)?) };
+        let destinations = Destinations::parse(args)?;
         let choice = if args.has(&USERS) {
             SyncChoice::Users
         } else if args.has(&KEYS) {
@@ -72,12 +71,10 @@ is also 4 if the selected server is behind a member of its own cluster.",
         };
         let restoring = if args.has(&RESTORE) { Restoring::Everything } else { Restoring::Nothing };
         let deleting = if args.has(&DELETE) { Deleting::AsSource } else { Deleting::Nothing };
-        Ok(Box::new(SyncHsm { destination, choice, restoring, deleting }))
+        Ok(Box::new(SyncHsm { destinations, choice, restoring, deleting }))
     },
 };
 
-const DESTINATION: Argument = SERVER.or(&[ALL]);
-const ALL: Argument = Argument::switch("all");
 const CHOICE: Argument = USER_ID.or(&[USERS, KEYS]).optional();
 const USERS: Argument = Argument::switch("users");
 const KEYS: Argument = Argument::switch("keys");
@@ -85,8 +82,7 @@ const DELETE: Argument = Argument::switch("-delete").deleting();
 const RESTORE: Argument = Argument::switch("-restore");
 
 struct SyncHsm {
-    /// The server to copy to, or `None` for all other servers.
-    destination: Option<usize>,
+    destinations: Destinations,
     choice: SyncChoice,
     restoring: Restoring,
     deleting: Deleting,
@@ -102,10 +98,7 @@ enum SyncChoice {
 
 impl Action for SyncHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Some(source) = session.pinned else {
-            return Err(Stop::not_in_server_mode());
-        };
-        let destinations = self.destinations(session, source)?;
+        let (source, destinations) = self.destinations.resolve(session)?;
         session.permit_on(&destinations)?;
         let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
         // `selection` and `covered_users` depend on the inventories, and get their real values below.
@@ -159,19 +152,6 @@ impl Action for SyncHsm {
 }
 
 impl SyncHsm {
-    fn destinations(&self, session: &Session<'_>, source: usize) -> Result<Vec<usize>, Stop> {
-        match self.destination {
-            None => {
-                Ok(session.cluster.server_numbers().into_iter().filter(|number| *number != source).collect())
-            }
-            Some(number) if session.server(number).is_none() => Err(no_such_server(session, number)),
-            Some(number) if number == source => {
-                Err(Stop::failed(format!("server {source} is the source itself")))
-            }
-            Some(number) => Ok(vec![number]),
-        }
-    }
-
     /// Returns what to copy, given the command line and who is logged in. A CU can copy only their own keys.
     fn selection(
         &self,
@@ -204,8 +184,8 @@ impl SyncHsm {
         // `syncHSM 1 2` may be meant as two destinations, but selects the keys of user 2, who is the appliance user.
         if owner.user_type != UserType::Cu {
             session.console.warn(&format!(
-                "The last word is taken for a user, {owner}, but only a CU owns keys. syncHSM takes one destination, \
-                 or all."
+                "The last word is taken for a user, {owner}, but only a CU owns keys. Write a list of destinations \
+                 without a blank, as in 1,2."
             ));
         }
         Ok(Selection::KeysOf(owner.clone()))
@@ -429,26 +409,27 @@ impl SyncRun<'_, '_> {
         if all_match { Ok(()) } else { Err(Stop::Different) }
     }
 
-    /// HSMs do not pass users on to the rest of their cluster, and pass keys on only later. So after a copy to a single
-    /// destination, this names the other servers of the destination's cluster.
+    /// HSMs do not pass users on to the rest of their cluster, and pass keys on only later. So this names the servers of
+    /// the destinations' clusters that the command has not addressed.
     fn warn_of_servers_left_behind(&mut self, results: &[TransferResult]) {
-        let [source, destination] = self.scope[..] else { return };
-        let route = CopyRoute { source, destination };
-        let command_for = |number| match &self.wanted.selection {
-            Selection::Everything => format!("syncHSM {number}"),
-            Selection::Users => format!("syncHSM {number} users"),
-            Selection::Keys => format!("syncHSM {number} keys"),
-            Selection::KeysOf(owner) => format!("syncHSM {number} {owner}"),
+        let Some((_, destinations)) = self.scope.split_first() else { return };
+        if destinations.len() > 1 && self.scope.len() == self.session.cluster.servers().len() {
+            return;
+        }
+        let command_for = |list: &str| match &self.wanted.selection {
+            Selection::Everything => format!("syncHSM {list}"),
+            Selection::Users => format!("syncHSM {list} users"),
+            Selection::Keys => format!("syncHSM {list} keys"),
+            Selection::KeysOf(owner) => format!("syncHSM {list} {owner}"),
         };
 
         if !self.covered_users.is_empty() {
-            warn_after_sync_hsm(self.session, route, &self.covered_users, command_for);
+            warn_after_sync_hsm(self.session, self.source, destinations, &self.covered_users, command_for);
         }
-        if let [result] = results
-            && result.copied.keys > 0
-        {
-            let copied = if result.has_replaced_keys { CopiedKeys::SomeReplaced } else { CopiedKeys::AllNew };
-            note_after_copy(self.session, route.destination, copied, command_for);
+        if results.iter().any(|result| result.copied.keys > 0) {
+            let has_replaced = results.iter().any(|result| result.has_replaced_keys);
+            let copied = if has_replaced { CopiedKeys::SomeReplaced } else { CopiedKeys::AllNew };
+            note_after_copy(self.session, destinations, copied, command_for);
         }
     }
 }

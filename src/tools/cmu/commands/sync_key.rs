@@ -1,9 +1,11 @@
 //! The `syncKey` command.
 
-use crate::tools::cmu::arguments::{KEY_HANDLE, SERVER};
+use crate::tools::cmu::arguments::KEY_HANDLE;
+use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::compare::{check_copied_key, check_users_of_key, warn_after_key_copy};
+use crate::tools::cmu::fan_out::left_behind::warn_of_waiting_key;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
-use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report};
+use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report, copy_to_each};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
@@ -16,7 +18,7 @@ use protocol::masked::{InsertKey, InsertOutcome};
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "syncKey",
     intent: Intent::Change,
-    arguments: &[KEY_HANDLE, SERVER],
+    arguments: &[KEY_HANDLE, DESTINATIONS],
     summary: "Copy a key to another server (server mode)",
     description: "\
 Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
@@ -24,8 +26,9 @@ users are matched by type and name; copy any missing ones with syncUser first. I
 differs, the command prompts before replacing it. It refuses if the destination's cluster still has a deleted user with
 the name of one of the key's users.
 
-The other HSMs of the destination's cluster get the key only later, by replication. The exit code is 4 if the
-destination keeps a part of its own version, such as a trust that only a CO can withdraw.
+The destination can also be a list, such as 3-5 or 3,4, or all. The other HSMs of a destination's cluster get the key
+only later, by replication. The exit code is 4 if only some destinations get the key, or if one keeps a part of its own
+version, such as a trust that only a CO can withdraw.
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",
     example: "syncKey 262150 1",
@@ -33,34 +36,41 @@ You must be logged in on both servers. A CO can copy any key; a CU only their ow
     permission: Some(Permission::of::<InsertKey>().in_server_mode()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
-        let destination = args.number(&SERVER)?;
-        Ok(Box::new(SyncKey { handle, destination }))
+        Ok(Box::new(SyncKey { handle, destinations: Destinations::parse(args)? }))
     },
 };
 
 struct SyncKey {
     handle: KeyHandle,
-    destination: usize,
+    destinations: Destinations,
 }
 
 impl Action for SyncKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let route = CopyRoute::new(session, self.destination)?;
-        check_users_of_key(
-            session,
-            Route { source: route.source, destination: route.destination },
-            self.handle,
-        )?;
-        let inserted = copy_and_report(session, route, &*self)?;
-        let result = check_copied_key(session, route.source, route.destination, self.handle, &inserted);
-        warn_after_key_copy(session, route.source, route.destination, self.handle);
+        let (source, destinations) = self.destinations.resolve(session)?;
+        let handle = self.handle;
+        session.reconnect(&[&[source], destinations.as_slice()].concat());
+        for destination in destinations.iter().copied() {
+            check_users_of_key(session, Route { source, destination }, handle)?;
+        }
 
-        let copied = match inserted {
-            InsertOutcome::Created(_) => CopiedKeys::AllNew,
-            InsertOutcome::Replaced(_) => CopiedKeys::SomeReplaced,
-            InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => return result,
-        };
-        note_after_copy(session, route.destination, copied, |number| self.repeat_line(number));
+        let mut copied = None;
+        let result = copy_to_each(session, source, &destinations, |session, route| {
+            let inserted = copy_and_report(session, route, &destinations, &*self)?;
+            let result = check_copied_key(session, source, route.destination, handle, &inserted);
+            warn_after_key_copy(session, source, route.destination, handle);
+            copied = copied.max(match inserted {
+                InsertOutcome::Created(_) => Some(CopiedKeys::AllNew),
+                InsertOutcome::Replaced(_) => Some(CopiedKeys::SomeReplaced),
+                InsertOutcome::Equal(_) | InsertOutcome::Differs(..) => None,
+            });
+            result
+        });
+        if let Some(copied) = copied {
+            let others =
+                note_after_copy(session, &destinations, copied, |list| format!("syncKey {handle} {list}"));
+            warn_of_waiting_key(session, source, handle, &others);
+        }
         result
     }
 

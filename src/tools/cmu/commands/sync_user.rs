@@ -2,11 +2,12 @@
 
 use std::cell::Cell;
 
+use crate::tools::cmu::arguments::USER_ID;
+use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::arguments::{SERVER, USER_ID};
 use crate::tools::cmu::compare::{check_copied_user, warn_of_other_id};
 use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_after_user_change};
-use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report};
+use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report, copy_to_each};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
@@ -18,11 +19,12 @@ use protocol::user::{ListUsers, UserId, UserType};
 pub(super) static COMMAND: Command = Command {
     name: "syncUser",
     intent: Intent::Change,
-    arguments: &[USER_ID, SERVER],
+    arguments: &[USER_ID, DESTINATIONS],
     summary: "Copy a user to another server (server mode)",
     description: "\
 Copies a user, given by ID or name, from the selected server to another one. The type, name and credentials are
-transferred encrypted. The user's ID on the destination may differ. A CO must be logged in on both servers.
+transferred encrypted. The user's ID on the destination may differ. A CO must be logged in on both servers. HSMs
+do not pass users on, so the destination can also be a list, such as 3-5 or 3,4, or all.
 
 If the user already exists there with different credentials, the command prompts before replacing them, and the user
 keeps their ID and keys. It says so if those credentials are the newer ones. This fails while the user is logged in
@@ -32,30 +34,47 @@ there. The exit code is 4 if the user stays locked out there, because an identic
     permission: Some(Permission::of::<InsertUser>().in_server_mode()),
     build: |args| {
         let user = UserRef::parse(args, &USER_ID)?;
-        Ok(Box::new(SyncUser { user, destination: args.number(&SERVER)? }))
+        Ok(Box::new(SyncUser { user, destinations: Destinations::parse(args)? }))
     },
 };
 
 struct SyncUser {
     user: UserRef,
-    destination: usize,
+    destinations: Destinations,
 }
 
 impl Action for SyncUser {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let route = CopyRoute::new(session, self.destination)?;
-        let id = self.user.id_on(session, route.source)?;
-        let inserted = copy_and_report(session, route, &UserCopy { id, shown_type: Cell::default() })?;
-        if *inserted.id() != id && session.wants_diagnostics() {
-            // The remedy is to share keys by name, so the warning has the name even if the line has an ID.
-            let users = session.reply_without_fault_count(route.source, ListUsers).unwrap_or_default();
-            let user = UserRef::Id(id).find(&users).map_or(self.user, |row| UserRef::naming(row, &users));
-            warn_of_other_id(session, &user, id, (route.destination, *inserted.id()));
+        let (source, destinations) = self.destinations.resolve(session)?;
+        session.reconnect(&[&[source], destinations.as_slice()].concat());
+        let id = self.user.id_on(session, source)?;
+
+        let mut changes = Vec::new();
+        let result = copy_to_each(session, source, &destinations, |session, route| {
+            let inserted = copy_and_report(
+                session,
+                route,
+                &destinations,
+                &UserCopy { id, shown_type: Cell::default() },
+            )?;
+            if *inserted.id() != id && session.wants_diagnostics() {
+                // The remedy is to share keys by name, so the warning has the name even if the line has an ID.
+                let users = session.reply_without_fault_count(source, ListUsers).unwrap_or_default();
+                let named = UserRef::Id(id).find(&users).map(|row| UserRef::naming(row, &users));
+                let user = named.as_ref().unwrap_or(&self.user);
+                warn_of_other_id(session, user, id, (route.destination, *inserted.id()));
+            }
+            let is_replaced = matches!(inserted, InsertOutcome::Replaced(_));
+            changes.push((route, if is_replaced { UserChange::NewCredentials } else { UserChange::Added }));
+            check_copied_user(session, source, route.destination, id, &inserted)
+        });
+        for members in session.clusters() {
+            if let Some((route, change)) =
+                changes.iter().find(|(route, _)| members.contains(&route.destination))
+            {
+                warn_after_user_change(session, *route, &UserRef::Id(id), *change);
+            }
         }
-        let result = check_copied_user(session, route.source, route.destination, id, &inserted);
-        let is_replaced = matches!(inserted, InsertOutcome::Replaced(_));
-        let change = if is_replaced { UserChange::NewCredentials } else { UserChange::Added };
-        warn_after_user_change(session, route, &UserRef::Id(id), change);
         result
     }
 

@@ -37,5 +37,5 @@ pub(super) use plan::{
 };
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
-pub(super) use recent_users::{RecentUsers, users_of_each};
+pub(super) use recent_users::{RecentUsers, users_of_each, users_of_key};
 pub(super) use reused_names::{Reuse, check_users_of_key};

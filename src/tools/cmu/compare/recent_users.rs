@@ -13,8 +13,10 @@ use std::time::{Duration, Instant};
 
 use super::inventory::{Inventory, Name};
 use crate::tools::cmu::Session;
+use protocol::amendment::InspectKey;
 use protocol::compare::PrintUsers;
 use protocol::direction::RecallPast;
+use protocol::key::KeyHandle;
 
 /// How long a change by another client may go unnoticed.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -48,6 +50,21 @@ pub(super) fn users_of_both(session: &mut Session<'_>, servers: [usize; 2]) -> O
     let mut users = users_of_each(session, &servers);
     let [first, second] = servers.map(|number| users.remove(&number));
     Some([first?, second?])
+}
+
+/// Returns a key's owner and the users with whom it is shared, or none if the server does not show them.
+pub(in crate::tools::cmu) fn users_of_key(
+    session: &mut Session<'_>,
+    number: usize,
+    handle: KeyHandle,
+) -> Vec<Name> {
+    let users = users_of_each(session, &[number]).remove(&number);
+    let Some((users, key)) = users.zip(session.reply_without_fault_count(number, InspectKey { handle }))
+    else {
+        return Vec::new();
+    };
+    let (key, _) = key.into_parts();
+    [&key.owner].into_iter().chain(&key.shared_with).filter_map(|id| users.name(*id)).cloned().collect()
 }
 
 /// Returns a server's users, and those among them who have the name of a user whom that server has deleted.

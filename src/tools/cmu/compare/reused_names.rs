@@ -7,13 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::inventory::{Inventory, Name};
-use super::recent_users::reused_names_on;
+use super::recent_users::{reused_names_on, users_of_key};
 use crate::tools::advice::has_same_credentials;
 use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::session::NOTHING_CHANGED;
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::{Peers, peers};
-use protocol::amendment::InspectKey;
 use protocol::compare::PrintUsers;
 use protocol::direction::{Evidence, RecallPast, Route};
 use protocol::key::KeyHandle;
@@ -80,12 +79,8 @@ pub(in crate::tools::cmu) fn check_users_of_key(
         return Ok(());
     }
     // If the source does not show the key, the extraction fails too, and gives the reason.
-    let Some(key) = session.reply_without_fault_count(route.source, InspectKey { handle }) else {
-        return Ok(());
-    };
-    let (key, _) = key.into_parts();
-    let users = Vec::from_iter(key.shared_with.iter().chain([&key.owner]).filter_map(|id| source.name(*id)));
-    names.retain(|name| users.contains(&name));
+    let users = users_of_key(session, route.source, handle);
+    names.retain(|name| users.contains(name));
     // The same goes for a destination that is down, or on which nobody is logged in.
     if names.is_empty() || current_user(session, route.destination).is_none() {
         return Ok(());

@@ -12,11 +12,12 @@ use std::time::Duration;
 use crate::tools::advice::{Passwords, has_same_credentials};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::compare::{Name, format_servers, users_of_each};
+use crate::tools::cmu::compare::{Name, format_ranges, format_servers, users_of_each, users_of_key};
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::sdk3::format_address;
 use client::cluster::{Dial, Peers, authenticated_users_uncounted, peers};
 use protocol::compare::UserDetails;
+use protocol::key::KeyHandle;
 use protocol::user::{ListUsers, UserRow, UserType};
 
 /// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
@@ -86,8 +87,8 @@ pub(in crate::tools::cmu) fn warn_after_user_change(
     let copied = [Name::new(user.user_type, &user.name)];
     for ((mismatch, _), servers) in find_mismatches(session, route.source, &copied, &listed) {
         let subject = format!("{shown_user} {}", mismatch.predicate(copied.len()));
-        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), |number| {
-            format!("{command} {number}")
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), |list| {
+            format!("{command} {list}")
         });
     }
 
@@ -106,28 +107,48 @@ pub(in crate::tools::cmu) fn warn_after_user_change(
     }
 }
 
-/// After `syncHSM N`, warns of the other servers of the destination's cluster that lack some of `covered_users`, or
+/// After `syncHSM N`, warns of the other servers of the destinations' clusters that lack some of `covered_users`, or
 /// have other credentials for them. `covered_users` are the source's users who were copied, or needed no copy.
-/// `command_for` returns the command that makes the same copy to another server.
+/// `command_for` returns the command that makes the same copy to a list of servers.
 pub(in crate::tools::cmu) fn warn_after_sync_hsm(
     session: &mut Session<'_>,
-    route: CopyRoute,
+    source: usize,
+    destinations: &[usize],
     covered_users: &[Name],
-    command_for: impl Fn(usize) -> String,
+    command_for: impl Fn(&str) -> String,
 ) {
     if !session.wants_diagnostics() {
         return;
     }
 
-    let clusters = session.clusters();
-    let Some(mut others) = clusters.into_iter().find(|servers| servers.contains(&route.destination)) else {
-        return;
-    };
-    others.retain(|number| *number != route.source && *number != route.destination);
+    let mut clusters = session.clusters();
+    clusters.retain(|members| members.iter().any(|member| destinations.contains(member)));
+    let mut others = clusters.concat();
+    others.retain(|number| *number != source && !destinations.contains(number));
 
-    for ((mismatch, users), servers) in find_mismatches(session, route.source, covered_users, &others) {
+    for ((mismatch, users), servers) in find_mismatches(session, source, covered_users, &others) {
         let subject = format!("{} {}", format_users(&users), mismatch.predicate(users.len()));
-        warn_of_servers(session, &subject, &servers, &mismatch.condition(route.source), &command_for);
+        warn_of_servers(session, &subject, &servers, &mismatch.condition(source), &command_for);
+    }
+}
+
+/// Warns if any of `servers` lacks a user of a key, because neither replication nor a copy can bring the key there.
+pub(in crate::tools::cmu) fn warn_of_waiting_key(
+    session: &mut Session<'_>,
+    source: usize,
+    handle: KeyHandle,
+    servers: &[usize],
+) {
+    if servers.is_empty() {
+        return;
+    }
+    for user in users_of_key(session, source, handle) {
+        let mismatches = find_mismatches(session, source, std::slice::from_ref(&user), servers);
+        if let Some(lacking) = mismatches.get(&(Mismatch::Missing, vec![user.clone()])) {
+            let subject = format!("But key {handle} waits for {user}, who is missing");
+            let command_for = |list: &str| format!("syncUser {user} {list}");
+            warn_of_servers(session, &subject, lacking, "; let a CO copy that user first", command_for);
+        }
     }
 }
 
@@ -243,20 +264,16 @@ fn format_users(users: &[Name]) -> String {
     users.iter().map(Name::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// Prints a warning such as `bob(CU) is still missing on servers 3,4: syncUser bob 3, then syncUser bob 4`.
+/// Prints a warning such as `bob(CU) is still missing on servers 3,4: syncUser bob 3,4`.
 fn warn_of_servers(
     session: &mut Session<'_>,
     subject: &str,
     servers: &[usize],
     condition: &str,
-    command_for: impl Fn(usize) -> String,
+    command_for: impl Fn(&str) -> String,
 ) {
-    let commands: Vec<String> = servers.iter().copied().map(command_for).collect();
-    session.console.warn(&format!(
-        "{subject} on {}{condition}: {}",
-        format_servers(servers),
-        commands.join(", then ")
-    ));
+    let command = command_for(&format_ranges(servers.iter().copied()));
+    session.console.warn(&format!("{subject} on {}{condition}: {command}", format_servers(servers)));
 }
 
 /// Returns what to say of a changed user on an HSM that is not in the configuration, or `None` if no warning is due.

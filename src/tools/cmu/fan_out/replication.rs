@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use crate::tools::cmu::Session;
-use crate::tools::cmu::compare::format_servers;
+use crate::tools::cmu::compare::{format_ranges, format_servers};
 use crate::tools::sdk3::format_address;
-use client::cluster::{Peers, Server, peers};
+use client::cluster::{Server, peers};
 
 /// The widest line of the note, in columns. A line with a longer list of servers gets a shorter wording.
 const MAX_WIDTH: usize = 100;
@@ -23,51 +23,62 @@ pub(crate) struct ReplicationNotes {
     noted_servers: BTreeSet<usize>,
 }
 
-/// What a copy has done on its destination.
-#[derive(Clone, Copy)]
+/// What a copy has done on its destinations.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::tools::cmu) enum CopiedKeys {
     AllNew,
     SomeReplaced,
 }
 
-/// Gives the note after `syncKey` or `syncHSM N`. `command_for` returns the command that makes the same copy to another
-/// server.
+/// Gives the note after `syncKey` or `syncHSM`, and returns the servers that it names. `command_for` returns the command
+/// that makes the same copy to a list of servers.
 pub(in crate::tools::cmu) fn note_after_copy(
     session: &mut Session<'_>,
-    destination: usize,
+    destinations: &[usize],
     copied: CopiedKeys,
-    command_for: impl Fn(usize) -> String,
-) {
-    if !session.wants_diagnostics() || session.replication_notes.noted_servers.contains(&destination) {
-        return;
+    command_for: impl Fn(&str) -> String,
+) -> Vec<usize> {
+    let mut listed = BTreeSet::new();
+    let mut unlisted = Vec::new();
+    for destination in destinations.iter().copied() {
+        let is_noted = session.replication_notes.noted_servers.contains(&destination);
+        if !session.wants_diagnostics() || is_noted || session.tally.latest_failure(destination).is_some() {
+            continue;
+        }
+        let config = session.cluster.addresses();
+        let found = session.without_fault_count(async |cluster| peers(cluster, &config, destination).await);
+        // If the request has failed, the lists are empty, which must not be remembered as a cluster of one HSM.
+        if session.server(destination).is_some_and(Server::is_connected) {
+            session.replication_notes.noted_servers.extend(found.listed.iter().chain([&destination]));
+            listed.extend(found.listed);
+            unlisted.extend(found.unlisted);
+        }
     }
-    let config = session.cluster.addresses();
-    let Peers { mut listed, unlisted } =
-        session.without_fault_count(async |cluster| peers(cluster, &config, destination).await);
-    // If the request has failed, the lists are empty, which must not be remembered as a cluster of one HSM.
-    if !session.server(destination).is_some_and(Server::is_connected) {
-        return;
-    }
-    session.replication_notes.noted_servers.extend(listed.iter().chain([&destination]));
 
     // The selected server is the copy's source, so it is up to date even if it belongs to the same cluster.
-    listed.retain(|number| Some(*number) != session.pinned);
+    listed.retain(|number| Some(*number) != session.pinned && !destinations.contains(number));
+    let listed = Vec::from_iter(listed);
     let mut others: Vec<String> =
         unlisted.iter().map(|dial| format_address(&dial.hostname, dial.port)).collect();
     if !listed.is_empty() {
         others.insert(0, format_servers(&listed));
     }
     if others.is_empty() {
-        return;
+        return listed;
     }
 
     let statement = session.replication_notes.statement(&others.join(", "));
+    // If the copy has replaced a different version of a key, the other servers may have a different version, too. Their
+    // version may be newer than the copy, so the advice gets a condition.
+    let condition =
+        if copied == CopiedKeys::SomeReplaced { ", unless that undoes a newer change" } else { "" };
     let advice = if unlisted.is_empty() {
-        advice(copied, &listed.into_iter().map(command_for).collect::<Vec<_>>())
+        format!("To copy there now{condition}: {}", command_for(&format_ranges(listed.iter().copied())))
     } else {
         "To give every HSM a server number to copy to, start the console with --all-members".to_owned()
     };
     session.console.warn(&format!("{statement}\n{advice}"));
+    listed
 }
 
 impl ReplicationNotes {
@@ -82,24 +93,6 @@ impl ReplicationNotes {
                 format!("The copy reaches {others} of the same cluster only later, by replication.")
             }
         };
-        line_or_shorter(line(others), || line("the other HSMs"))
+        Some(line(others)).filter(|line| line.len() <= MAX_WIDTH).unwrap_or_else(|| line("the other HSMs"))
     }
-}
-
-/// Returns the second line of the note, which ends in the commands that complete the copy.
-fn advice(copied: CopiedKeys, commands: &[String]) -> String {
-    // If the copy has replaced a different version of a key, the other servers may have a different version, too. Their
-    // version may be newer than the copy, so the advice gets a condition.
-    let (condition, condition_for_each) = match copied {
-        CopiedKeys::AllNew => ("", ""),
-        CopiedKeys::SomeReplaced => (", unless that undoes a newer change", ", unless it has a newer change"),
-    };
-    let first = commands.first().map_or("", String::as_str);
-    line_or_shorter(format!("To copy there now{condition}: {}", commands.join(", then ")), || {
-        format!("Copy to each HSM{condition_for_each}, as in: {first}")
-    })
-}
-
-fn line_or_shorter(line: String, shorter: impl FnOnce() -> String) -> String {
-    if line.len() <= MAX_WIDTH { line } else { shorter() }
 }

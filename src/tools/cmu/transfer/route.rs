@@ -1,5 +1,5 @@
-//! Copies one key or user from the server that is selected in server mode to another server, for `syncKey` and
-//! `syncUser`.
+//! Copies one key or user from the server that is selected in server mode to other servers, one after the other, for
+//! `syncKey` and `syncUser`.
 //!
 //! The object travels as a masked object, which is encrypted so that only HSMs of the source's clone family can read
 //! it. Such a family is a cluster and the clusters that were created from its backups. Extracting the object changes
@@ -9,7 +9,6 @@ use crate::tools::cmu::advice::repair::{hint_at_outage, repair_instructions};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_without_banner;
 use crate::tools::cmu::failure::{default_context, failure_lines};
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, ServerError, ServerResult};
 use client::copying::Copyable;
@@ -68,13 +67,48 @@ pub(in crate::tools::cmu) struct CopyRoute {
     pub(in crate::tools::cmu) destination: usize,
 }
 
-/// Copies an object, prints the result, and returns what the destination did with it.
+/// Makes `copy` to each destination. A destination that fails, or whose prompt the operator declines, does not keep the
+/// others from their copies.
+pub(in crate::tools::cmu) fn copy_to_each(
+    session: &mut Session<'_>,
+    source: usize,
+    destinations: &[usize],
+    mut copy: impl FnMut(&mut Session<'_>, CopyRoute) -> Result<(), Stop>,
+) -> Result<(), Stop> {
+    session.permit_on(destinations)?;
+    let mut has_copied = false;
+    let mut failure = None;
+    for destination in destinations.iter().copied() {
+        match copy(session, CopyRoute { source, destination }) {
+            Ok(()) => has_copied = true,
+            Err(Stop::Declined) => {}
+            Err(stop @ (Stop::Servers | Stop::Different)) => failure = Some(stop),
+            Err(stop) => return Err(stop),
+        }
+        if failure.is_some()
+            && (session.interrupt.is_raised() || session.tally.latest_failure(source).is_some())
+        {
+            break;
+        }
+    }
+    match failure {
+        None => Ok(()),
+        Some(_) if has_copied => {
+            session.tally.note_differences();
+            Err(Stop::Different)
+        }
+        Some(stop) => Err(stop),
+    }
+}
+
+/// Copies an object, prints the result, and returns what the destination did with it. `destinations` are all those of
+/// the command.
 pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     session: &mut Session<'_>,
     route: CopyRoute,
+    destinations: &[usize],
     command: &T,
 ) -> Result<InsertOutcome<<T::Kind as Copyable>::Id>, Stop> {
-    session.permit_on(&[route.destination])?;
     let response = query_server(session, route.source, T::Kind::extract(&[command.id()]));
     let extracted = only_result(T::Kind::extracted(response, BATCH_SIZE));
     let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
@@ -93,31 +127,17 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     }
 
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
+    let server = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
     if let InsertOutcome::Equal(_) = inserted {
         let name = command.name(session, route);
-        let server = session.server(route.destination).map(ToString::to_string).unwrap_or_default();
         session.console.print(&format!("{name} is already on {server} and identical\n"));
     }
-    session.console.print(&format!("{} success\n", command.command()));
+    let place = if destinations.len() > 1 { format!(" on {server}") } else { String::new() };
+    session.console.print(&format!("{} success{place}\n", command.command()));
     Ok(inserted)
 }
 
 impl CopyRoute {
-    /// Creates the route from the selected server to `destination`, and reconnects to both.
-    pub(in crate::tools::cmu) fn new(session: &mut Session<'_>, destination: usize) -> Result<Self, Stop> {
-        let Some(source) = session.pinned else {
-            return Err(Stop::not_in_server_mode());
-        };
-        if session.server(destination).is_none() {
-            return Err(no_such_server(session, destination));
-        }
-        if source == destination {
-            return Err(Stop::failed(format!("server {source} is the source itself")));
-        }
-        session.reconnect(&[source, destination]);
-        Ok(Self { source, destination })
-    }
-
     /// Returns those of a key's users whom the destination lacks. Its users are its owner and those it is shared with.
     pub(in crate::tools::cmu) fn missing_users(
         self,
