@@ -207,7 +207,7 @@ mod tests {
             ("info ", "server"),
             ("info server ", "0 1"),
             ("syncUser ", "1 3 4"),
-            ("syncUser 3 ", "0 1"),
+            ("syncUser 3 ", "0 1 all"),
             ("findAllKeys ", "1 3 4"),
             ("shareKey 7 ", "3 4"),
             ("shareKey 7 3", "3 4"),

@@ -71,7 +71,7 @@ mod tests {
             ("getKeyInfo 6 ", "[<output-file>]"),
             ("info ", "[server <server-number>]"),
             ("info server ", "<server-number>"),
-            ("syncKey 6 ", "<server-number>"),
+            ("syncKey 6 ", "<server-number |all>"),
             ("listUsers ", "[<word>]"),
         ] {
             assert_eq!(cmu::COMMANDS.hint(line).as_deref(), Some(expected), "{line}");

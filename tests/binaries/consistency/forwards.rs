@@ -25,7 +25,7 @@ fn swapped_arguments_change_nothing_and_the_first_hint_repairs_the_clone() {
     for _ in 0..2 {
         let output = family.play(SWAPPED).with_code(4).stdout;
         for part in ["the share of alice stays", "the label stays"] {
-            assert!(output.contains(&format!("not changed: Key 7: {part}")), "{output}");
+            assert!(output.contains(&format!("servers 0,1: not changed: Key 7: {part}")), "{output}");
         }
         assert_eq!([0, 1].map(|server| family.state(server)), before);
     }

@@ -8,7 +8,7 @@ use protocol::masked::MAX_BATCH;
 use testutils::bulk_keys::generate_keys;
 use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::family::{Family, key_tool};
-use testutils::process::{Process, console, run};
+use testutils::process::{Exited, Process, console, run};
 
 use super::direction::{servers_with, steps};
 
@@ -88,9 +88,11 @@ fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
     let mut bob = Process::start(console(&[]).arg(family.config_of(3)));
     bob.send("loginHSM CU bob crypto123\n");
     bob.wait_for("loginHSM success");
-    let output = family.play(MIRROR).with_code(4).stdout;
+    let Exited { stdout: output, stderr: log, .. } = family.play(MIRROR).with_code(4);
     assert!(output.contains("not deleted: User bob(CU): the deletion has failed on server 3"), "{output}");
     assert_eq!(servers_with(&family, "CU bob"), [2, 3]);
+    let closed = family.play(&format!("server 0\n{}", steps(&log, "Log the deleted users out"))).with_code(0);
+    assert!(closed.stdout.contains("server3>closeSessions CU bob"), "{}", closed.stdout);
     drop(bob);
 
     family.stop(3);

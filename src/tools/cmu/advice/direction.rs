@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::steps::Steps;
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Missed, Name};
+use crate::tools::cmu::transfer::TransferResult;
 use protocol::direction::{Fate, Objection};
 use protocol::key::KeyHandle;
 
@@ -181,6 +182,22 @@ pub(super) fn mirroring(
     let steps = Steps::new(session).on_server(source, "syncHSM all -delete").text();
     (!deleted.is_empty())
         .then(|| format!("To repeat the deletion of {} everywhere: {steps}", format_lists(&deleted, labels)))
+}
+
+/// Returns how to end the logins that have kept a mirror from deleting users.
+pub(in crate::tools::cmu) fn ending_logins(
+    session: &Session<'_>,
+    results: &[TransferResult],
+) -> Option<String> {
+    let mut logins = results
+        .iter()
+        .flat_map(|it| it.logged_in_leavers().iter().map(|name| (it.destination, name)))
+        .peekable();
+    logins.peek()?;
+    let steps = logins.fold(Steps::new(session), |steps, (number, name)| {
+        steps.on_server(number, format!("closeSessions {} {}", name.user_type, name.word()))
+    });
+    Some(format!("Log the deleted users out, and then repeat syncHSM: {}", steps.text()))
 }
 
 pub(super) fn delete_user_line(name: &Name) -> String {

@@ -2,11 +2,10 @@
 
 use super::forgotten_login::permitted_roles;
 use crate::tools::advice::KeyQuorums;
+use crate::tools::cmu::arguments::destinations::{ALL, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::arguments::{
-    ABANDON_KEYS, KEY_HANDLE, SERVER, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE,
-};
-use crate::tools::cmu::{COMMANDS, Command};
+use crate::tools::cmu::arguments::{ABANDON_KEYS, KEY_HANDLE, SHARING, SOURCE_SERVER, USER_NAME, USER_TYPE};
+use crate::tools::cmu::{COMMANDS, Command, Session};
 use crate::tools::grammar::{Argument, Kind, ParsedArgs};
 use protocol::key::KeyHandle;
 use protocol::user::UserType;
@@ -23,16 +22,16 @@ pub(super) struct FailedCommand<'l> {
     pub(super) is_unshare: bool,
     /// If the command is `deleteUser`, what it does to the quorums that need the user.
     pub(super) user_deletion: Option<KeyQuorums>,
-    /// The server that the command copies to.
-    pub(super) destination: Option<usize>,
+    /// The servers that the command copies to.
+    pub(super) destinations: Vec<usize>,
     /// The server that the command copies from or compares with. The operator takes this server's users and keys to be
     /// right, so advice must suggest no change to them.
     pub(super) source: Option<usize>,
 }
 
 impl<'l> FailedCommand<'l> {
-    /// Parses arguments that the command has already accepted. `selected` is the selected server in server mode.
-    pub(super) fn read(command: &'l Command, arguments: &'l str, selected: Option<usize>) -> Self {
+    /// Parses arguments that the command has already accepted.
+    pub(super) fn read(command: &'l Command, arguments: &'l str, session: &Session<'_>) -> Self {
         let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok();
         // Returns what was typed for an argument, or `None` if the command takes no such argument.
         let word = |argument: &Argument| {
@@ -54,11 +53,14 @@ impl<'l> FailedCommand<'l> {
             .as_ref()
             .filter(|args| args.takes(&ABANDON_KEYS))
             .map(|args| if args.has(&ABANDON_KEYS) { KeyQuorums::Abandoned } else { KeyQuorums::Kept });
-        let destination = word(&SERVER).and_then(|word| word.parse().ok());
+        let destinations = args.as_ref().filter(|args| args.takes(&ALL));
+        let destinations =
+            destinations.and_then(|args| Destinations::parse(args).ok()?.resolve(session).ok());
         // `compareHSM` names its source. The commands that copy name their destination, and copy from the selected
         // server.
         let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
-        let source = word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(selected.filter(|_| is_copy));
+        let source =
+            word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(session.pinned.filter(|_| is_copy));
         Self {
             command,
             type_and_name,
@@ -66,7 +68,7 @@ impl<'l> FailedCommand<'l> {
             user_refs: users.unwrap_or_default(),
             is_unshare,
             user_deletion,
-            destination,
+            destinations: destinations.map_or_default(|(_, numbers)| numbers),
             source,
         }
     }

@@ -24,8 +24,8 @@ pub(super) fn log_in(session: &mut Session<'_>, failed: &FailedCommand<'_>, reje
 
     // A copy needs a login on both servers. If it has failed at the source, the destination was never asked, so check
     // the destination's login as well.
-    let destination = failed.destination.filter(|number| current_user(session, *number).is_none());
-    let mut needing_login: Vec<usize> = rejecting.iter().copied().chain(destination).collect();
+    let destinations = failed.destinations.iter().filter(|number| current_user(session, **number).is_none());
+    let mut needing_login: Vec<usize> = rejecting.iter().chain(destinations).copied().collect();
     needing_login.sort_unstable();
     needing_login.dedup();
 
@@ -89,12 +89,13 @@ pub(super) fn log_in_as_another(
         return Some(format!("help {name} shows who may do this"));
     };
 
-    // A copy needs the same type of user on its destination.
+    // A copy needs the same type of user on its destinations.
     let mut needing_login = rejecting.to_vec();
     needing_login.extend(
         failed
-            .destination
-            .filter(|number| !rejecting.contains(number) && !has_login(session, *number, wanted)),
+            .destinations
+            .iter()
+            .filter(|number| !rejecting.contains(number) && !has_login(session, **number, wanted)),
     );
     let other = suitable_user(session, Some(wanted));
     let steps = Steps::new(session)

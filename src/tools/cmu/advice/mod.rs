@@ -79,8 +79,7 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
         return None;
     }
     let running = session.running.clone()?;
-    let failed =
-        FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session.pinned);
+    let failed = FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session);
     // If no server has failed, the cause may still be a server that has not proved that it belongs to the cluster.
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {
@@ -143,9 +142,7 @@ fn for_remedy(
         Remedy::CloseSessions => account::close_sessions(session, failed, servers),
         Remedy::MissingKey => Some(copying::missing_key(session, failed, servers)),
         Remedy::HandleTaken => Some(copying::handle_taken(session)),
-        Remedy::ShareFirst if failed.source.is_some() => {
-            Some(sharing::for_ended_quorum(session, failed.destination.as_slice()))
-        }
+        Remedy::ShareFirst if failed.source.is_some() => Some(sharing::for_ended_quorum(session, servers)),
         Remedy::ShareFirst => sharing::for_needed_user(session, failed, servers),
         Remedy::GiveUpData if failed.source.is_some() => Some(remedy::COPY_LOSES_DATA.to_owned()),
         Remedy::GiveUpData => Some(remedy::TRUST_LOSES_DATA.to_owned()),

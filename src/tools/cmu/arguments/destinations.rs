@@ -9,7 +9,7 @@ use crate::tools::cmu::{Session, Stop};
 use crate::tools::grammar::{Argument, ParsedArgs, UsageError};
 
 pub(in crate::tools::cmu) const DESTINATIONS: Argument = SERVER.or(&[ALL]);
-const ALL: Argument = Argument::switch("all");
+pub(in crate::tools::cmu) const ALL: Argument = Argument::switch("all");
 
 /// The servers to copy to, as the command line gives them.
 pub(in crate::tools::cmu) enum Destinations {

@@ -6,7 +6,7 @@
 
 use serde_json::Value;
 
-use crate::tools::cmu::advice::direction::{catching_up, kept_repairs, source_repairs};
+use crate::tools::cmu::advice::direction::{catching_up, ending_logins, kept_repairs, source_repairs};
 use crate::tools::cmu::advice::sharing::for_ended_quorum;
 use crate::tools::cmu::arguments::USER_ID;
 use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
@@ -317,6 +317,9 @@ impl SyncRun<'_, '_> {
             Vec::from_iter(results.iter().filter(|it| it.would_end_quorum).map(|it| it.destination));
         if !refusing.is_empty() {
             let hint = for_ended_quorum(self.session, &refusing);
+            self.session.console.hint(&hint);
+        }
+        if let Some(hint) = ending_logins(self.session, results) {
             self.session.console.hint(&hint);
         }
         let is_interrupted = self.session.interrupt.is_raised();

@@ -10,7 +10,6 @@ use super::inventory::{Inventory, Name};
 use super::recent_users::{reused_names_on, users_of_key};
 use crate::tools::advice::has_same_credentials;
 use crate::tools::cmu::advice::steps::current_user;
-use crate::tools::cmu::session::NOTHING_CHANGED;
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::{Peers, peers};
 use protocol::compare::PrintUsers;
@@ -63,7 +62,7 @@ impl Reuse {
         let reason =
             format!("{name} was deleted, so that name is reused on all members of a cluster or on none");
         let hint =
-            format!("{NOTHING_CHANGED}\n{way_on}\nTo bring the same user back instead, use server mode.");
+            format!("No user was created. {way_on}\nTo bring the same user back instead, use server mode.");
         Err(Stop::failed(reason).with_hint(hint))
     }
 }

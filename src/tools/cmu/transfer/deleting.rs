@@ -18,6 +18,8 @@ pub(super) struct Deletions {
     pub(super) deleted: ObjectCounts,
     pub(super) failed_users: Vec<(Name, String)>,
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
+    /// The users who could not be deleted because they are logged in on this server.
+    pub(super) logged_in: Vec<Name>,
 }
 
 /// When a key is deleted; see [`CopyPlan::deleted_first`].
@@ -174,14 +176,22 @@ impl<'a> Deleter<'a> {
             if *error == ServerError::Refused(Refusal::NoSuchUser) {
                 return Choice::LeaveOut;
             }
-            errors.insert(server.number(), error.to_string());
+            errors.insert(server.number(), error.clone());
             Choice::Veto
         };
         let outcome = cluster.change(&scope, &request, &mut supervisor).await;
         for number in &scope {
             let of_other =
                 errors.keys().next().map(|other| format!("the deletion has failed on server {other}"));
-            match errors.get(number).cloned().or(of_other).filter(|_| !outcome.done.contains(number)) {
+            if errors.get(number) == Some(&ServerError::Refused(Refusal::UserIsLoggedIn)) {
+                self.result(*number).logged_in.push(name.clone());
+            }
+            match errors
+                .get(number)
+                .map(ToString::to_string)
+                .or(of_other)
+                .filter(|_| !outcome.done.contains(number))
+            {
                 Some(reason) => self.result(*number).failed_users.push((name.clone(), reason + CAN_LOG_IN)),
                 None => self.result(*number).deleted.users += 1,
             }

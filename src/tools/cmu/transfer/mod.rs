@@ -94,6 +94,11 @@ impl TransferResult {
         }
     }
 
+    /// Returns the users whom a login has kept from being deleted.
+    pub(super) fn logged_in_leavers(&self) -> &[Name] {
+        self.deletions.as_ref().map_or(&[], |deletions| &deletions.logged_in)
+    }
+
     /// Returns the number of planned copies that were never attempted, or whose outcome is unknown.
     pub(super) fn unfinished(&self) -> usize {
         let settled = [

@@ -6,7 +6,9 @@ use serde_json::{Value, json};
 
 use super::{Deletions, ObjectCounts, TransferResult};
 use crate::tools::cmu::Session;
-use crate::tools::cmu::compare::{CopyPlan, Deleting, Items, Name, Selection, SkipReason, Skipped};
+use crate::tools::cmu::compare::{
+    CopyPlan, Deleting, Items, Name, Selection, SkipReason, Skipped, format_servers,
+};
 use crate::ui::plural::counted;
 use protocol::key::KeyHandle;
 
@@ -28,17 +30,29 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
         for items in plan.deletions() {
             text.push_str(&format!("{server_name}: to delete: {}\n", items.text()));
         }
-        for Skipped { items, reason } in &plan.skipped {
-            let verb = match reason {
-                SkipReason::NotDeleted(_) => "deleted",
-                SkipReason::Kept(_) => "changed",
-                SkipReason::OnlyOnDestination
-                | SkipReason::DeletedOnSource
-                | SkipReason::HeldBack(_)
-                | SkipReason::Conflict(_) => "copied",
-            };
-            text.push_str(&format!("{server_name}: not {verb}: {}: {reason}\n", items.text()));
+    }
+
+    // What holds for several servers is said once.
+    let mut said: Vec<&Skipped> = Vec::new();
+    for skipped @ Skipped { items, reason } in plans.iter().flat_map(|plan| &plan.skipped) {
+        if said.contains(&skipped) {
+            continue;
         }
+        said.push(skipped);
+        let concerned = plans.iter().filter(|plan| plan.skipped.contains(skipped));
+        let servers = match Vec::from_iter(concerned.map(|plan| plan.destination)).as_slice() {
+            [number] => session.server(*number).map(ToString::to_string).unwrap_or_default(),
+            numbers => format_servers(numbers),
+        };
+        let verb = match reason {
+            SkipReason::NotDeleted(_) => "deleted",
+            SkipReason::Kept(_) => "changed",
+            SkipReason::OnlyOnDestination
+            | SkipReason::DeletedOnSource
+            | SkipReason::HeldBack(_)
+            | SkipReason::Conflict(_) => "copied",
+        };
+        text.push_str(&format!("{servers}: not {verb}: {}: {reason}\n", items.text()));
     }
     session.console.print(&text);
 }
@@ -52,7 +66,7 @@ pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &Tra
     let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
     let mut text = format!("{server_name}: {} copied\n", format_counts(result.copied));
     text += &failure_lines(&format!("{server_name}: failed"), &result.failed_users, &result.failed_keys);
-    if let Some(Deletions { deleted, failed_users, failed_keys }) = &result.deletions {
+    if let Some(Deletions { deleted, failed_users, failed_keys, .. }) = &result.deletions {
         text += &format!("{server_name}: {} deleted\n", format_counts(*deleted));
         text += &failure_lines(&format!("{server_name}: not deleted"), failed_users, failed_keys);
     }
