@@ -42,6 +42,10 @@ fn user_of(item: &str) -> Option<&'static str> {
     USERS.into_iter().find(|name| item.ends_with(name))
 }
 
+fn shares_of(name: &str) -> [String; 2] {
+    KEYS.map(|key| format!("{key}/{name}"))
+}
+
 /// A member's items, and the password of each user.
 type Shown = (BTreeSet<String>, [Option<String>; 2]);
 
@@ -159,13 +163,11 @@ impl Oracle {
             match words[1..] {
                 ["pull"] => self.pulls.push((member, self.changes.len())),
                 // A new user who ends a lost user's shares ends those of all keys, as a deletion does.
-                ["createUser", name] if !had.is_subset(&has) => {
-                    self.overwritten.extend(KEYS.map(|key| format!("{key}/{name}")));
-                }
+                ["createUser", name] if !had.is_subset(&has) => self.overwritten.extend(shares_of(name)),
                 ["delete", key] => note(key, true, None),
                 ["deleteUser", name] => {
                     note(name, true, earlier(name));
-                    KEYS.iter().for_each(|key| note(&format!("{key}/{name}"), true, earlier(name)));
+                    shares_of(name).iter().for_each(|share| note(share, true, earlier(name)));
                 }
                 [verb @ ("share" | "unshare"), key, right] => {
                     note(&format!("{key}/{right}"), verb == "unshare", earlier(right));

@@ -51,9 +51,9 @@ fn a_name_is_not_reused_while_a_member_is_missing_or_has_the_deleted_user() {
     let mut hint = String::new();
     for is_down in [true, false] {
         if is_down {
-            family.stop(1)
+            family.stop(1);
         } else {
-            family.restart(1)
+            family.restart(1);
         }
         for refused in [create_in_cli(&family), ignoring(&east, CREATE)] {
             assert!(refused.code != Some(0) && refused.stdout.contains(REFUSAL), "{}", refused.stdout);
