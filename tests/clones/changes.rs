@@ -49,7 +49,13 @@ impl Contents {
         let key = |key: &KeyFingerprint| {
             let mut sharers: Vec<_> = key.shared_with.iter().map(name).collect();
             sharers.sort();
-            let print = KeyFingerprint { owner: UserId(0), shared_with: Vec::new(), size: 0, ..key.clone() };
+            let print = KeyFingerprint {
+                owner: UserId(0),
+                shared_with: Vec::new(),
+                size: 0,
+                last_withdrawal: 0,
+                ..key.clone()
+            };
             (key.handle, (name(&key.owner), sharers, print))
         };
         let keys = page.keys.iter().map(key).collect();

@@ -81,6 +81,11 @@ fn whether_a_copy_ends_a_right_on_member_2() {
         ("01 deleteUser bob; 01 createUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
         ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0", "6/bob", true),
         ("01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 syncKey 7 4; 2 sync 0", "7/bob", true),
+        (
+            "01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 unshare 7 bob; 4 sync 0; 2 sync 4",
+            "7/bob",
+            true,
+        ),
         // Exact copies end any right.
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 syncKey 7 0", "7/bob", true),
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 restore 0", "7/bob", true),
@@ -260,6 +265,41 @@ fn a_repair_gives_back_nothing_and_a_mirror_deletes_only_what_its_source_has() {
 #[test]
 fn wrong_clocks_bring_back_no_right_and_nothing_that_was_never_restored() {
     check_histories(true);
+}
+
+/// Member 4 mirrors the cluster, and the clone mirrors member 4. Sometimes the clone also gets a copy from the cluster, and
+/// so a right of which member 4 never hears.
+#[test]
+fn every_revocation_reaches_the_end_of_a_chain_of_clones() {
+    for seed in 0..history_count() {
+        let mut random = Random(seed);
+        let mut family = Family::play("");
+        let mut steps = Vec::new();
+        // The deletion of a user or key travels only through clones that have had it.
+        let has_shortcuts = seed % 2 == 0;
+        for _ in 0..30 {
+            let command = command(&mut random);
+            steps.push(match random.below(100) {
+                0..=59 if !(has_shortcuts && command.starts_with("delete")) => format!("01 {command}"),
+                60..=69 => "4 mirror 0".to_owned(),
+                70..=79 => format!("{} mirror 4", random.pick(&["2", "3", "23"])),
+                80..=89 if has_shortcuts => format!("23 sync {}", random.below(2)),
+                90..=93 => clock(&mut random),
+                _ => format!("{} pull", random.below(4)),
+            });
+            let _refused = family.run(steps.last().unwrap());
+        }
+
+        family.then("01 pull; 4 mirror 0; 23 mirror 4; 23 pull");
+        for member in [2, 3, 4] {
+            assert_eq!(
+                shown(&family, member),
+                shown(&family, 0),
+                "seed {seed}, {member}: {}",
+                steps.join("; ")
+            );
+        }
+    }
 }
 
 /// Only the cluster gets commands, and restores from its backup. The clone gets copies of every kind.

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hsm::{CopiedKey, Identity, LostObject, SessionId, Verdict};
 use protocol::attribute::{Attribute, SetAttribute, Value};
+use protocol::compare::PrintKeys;
 use protocol::direction::{Account, Evidence, Planned, RecallPast, Restoring, Route};
 use protocol::dots::ChangeContext;
 use protocol::key::{DeleteKey, KeyHandle, ShareKey, Sharing};
@@ -182,9 +183,24 @@ impl Family {
         handle: KeyHandle,
         planned: Option<Planned>,
     ) -> Result<(), Refusal> {
+        self.copy_key_as(route, handle, OnConflict::Replace, planned)
+    }
+
+    fn copy_key_as(
+        &mut self,
+        route: Route,
+        handle: KeyHandle,
+        existing: OnConflict,
+        planned: Option<Planned>,
+    ) -> Result<(), Refusal> {
         let object = self.send(route.source, OFFICER, ExtractKey { handle })?;
-        let copies = vec![KeyCopy { object, existing: OnConflict::Replace, planned }];
+        let copies = vec![KeyCopy { object, existing, planned }];
         self.send(route.destination, OFFICER, InsertKeys { copies })?.remove(0).map(drop)
+    }
+
+    fn last_withdrawal(&mut self, member: usize, handle: KeyHandle) -> u64 {
+        let page = self.send(member, OFFICER, PrintKeys { after: None }).unwrap();
+        page.keys.iter().find(|key| key.handle == handle).unwrap().last_withdrawal
     }
 
     fn sync(&mut self, route @ Route { source, destination }: Route, mode: &str) {
@@ -217,16 +233,8 @@ impl Family {
                 self.copy_user(route, name, planned).unwrap();
             }
         }
-        for (handle, key) in originals {
-            let of_key =
-                |member| self.items(member).into_iter().filter(|item| item.starts_with(&handle.to_string()));
-            if !of_key(source).eq(of_key(destination))
-                && let Ok(plan) = evidence.plan_key(key, route, restoring)
-                && !plan.is_needless
-            {
-                let copied = self.copy_key(route, handle, Some(plan.planned));
-                assert_matches!(copied, Ok(()) | Err(Refusal::MaskedOwnerMissing));
-            }
+        for key in originals.into_values() {
+            self.sync_key(&evidence, route, key, restoring);
         }
         for name in USERS {
             if mode == "mirror"
@@ -235,6 +243,27 @@ impl Family {
             {
                 self.send(destination, OFFICER, deletion).unwrap();
             }
+        }
+    }
+
+    fn sync_key(&mut self, evidence: &Evidence, route: Route, key: KeyRef, restoring: Restoring) {
+        let Route { source, destination } = route;
+        let handle = key.handle;
+        let of_key =
+            |member| self.items(member).into_iter().filter(|item| item.starts_with(&handle.to_string()));
+        let is_equal = of_key(source).eq(of_key(destination));
+        if is_equal {
+            // An equal key passes on the withdrawals that the destination has missed.
+            if self.last_withdrawal(source, handle) > self.last_withdrawal(destination, handle)
+                && let Ok(plan) = evidence.plan_key(key, route, Restoring::Nothing)
+            {
+                let _refused = self.copy_key_as(route, handle, OnConflict::Compare, Some(plan.planned));
+            }
+        } else if let Ok(plan) = evidence.plan_key(key, route, restoring)
+            && !plan.is_needless
+        {
+            let copied = self.copy_key(route, handle, Some(plan.planned));
+            assert_matches!(copied, Ok(()) | Err(Refusal::MaskedOwnerMissing));
         }
     }
 

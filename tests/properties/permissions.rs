@@ -42,7 +42,8 @@ use protocol::search::SearchKeys;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::session::{GetTicket, JoinLogin, Logout, Ticket};
 use protocol::stored_certificate::{
-    CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
+    CertificateId, CopyCertificate, ListCertificates, ReadCertificate, RemoveCertificate,
+    RepeatCertificateRemoval, StoreCertificate, StoredCertificate,
 };
 use protocol::user::{
     ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListUsers, ResetCredentials,
@@ -310,9 +311,12 @@ fn application_rows() -> Vec<Row> {
     let id = CertificateId([7; 16]);
     let certificate = StoredCertificate { value: vec![1], ..StoredCertificate::default() };
     let certificate = Box::new(certificate);
+    let copy = certificate.clone();
     vec![
         (Request::StoreCertificate(StoreCertificate { id, certificate }), &[CU]),
         (Request::RemoveCertificate(RemoveCertificate { id }), &[CU]),
+        (Request::CopyCertificate(CopyCertificate { id, changes: 1, certificate: copy }), &[CO]),
+        (Request::RepeatCertificateRemoval(RepeatCertificateRemoval { id }), &[CO]),
         (Request::ListCertificates(ListCertificates), ANYBODY),
         (Request::ReadCertificate(ReadCertificate { id }), ANYBODY),
         (Request::GenerateRandom(GenerateRandom { bytes: 1 }), ANYBODY),

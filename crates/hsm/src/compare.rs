@@ -46,7 +46,8 @@ impl Decide for PrintUsers {
                 .next()
                 .map(|prints| details(user, *prints, context.hsm.stamps_of(*id), context.hsm.lives.of(*id))),
         };
-        Ok(Accepted::read(UserFingerprints { family, users: users().map(row).collect() }))
+        let certificates = context.hsm.certificate_prints();
+        Ok(Accepted::read(UserFingerprints { family, users: users().map(row).collect(), certificates }))
     }
 }
 
@@ -163,9 +164,14 @@ impl Hsm {
             attributes: cached.attributes,
             m_value: key.m_value,
             approved: key.approved,
+            last_withdrawal: record.map_or(0, last_withdrawal),
             size: u32::try_from(size).unwrap_or(u32::MAX),
         }
     }
+}
+
+fn last_withdrawal(record: &Record) -> u64 {
+    record.withdrawals().map(|(_, dots)| dots.latest_stamp()).max().unwrap_or_default()
 }
 
 /// Returns the number of bytes that the dots which a copy carries take in its masked object.

@@ -104,7 +104,7 @@ pub use replication::{MAX_TOMBSTONES, OfferedKey, Record, RecordHash, Replicatio
 pub use second_factor::Challenge;
 pub use session::SessionId;
 pub use stored::{EVENTS, SNAPSHOT, StoredFormatError};
-pub use stored_certificate::{CertificateVersion, OfferedCertificate};
+pub use stored_certificate::OfferedCertificate;
 pub use succession::Succession;
 pub use token::MAX_TOKENS;
 pub use totals::Totals;

@@ -73,7 +73,7 @@ impl Decide for RepeatUserDeletion {
 impl Context<'_> {
     /// A quorum for user management keeps one CO from taking over an owner's account, and so from deleting keys. The
     /// deletions of a clone, which may have no such quorum, must not get around that.
-    fn check_may_repeat_deletions(&self) -> Result<(), Refusal> {
+    pub(super) fn check_may_repeat_deletions(&self) -> Result<(), Refusal> {
         if self.is_co_or_au() && self.hsm.has_user_quorum() {
             Err(Refusal::DeletionNeedsQuorum)
         } else {

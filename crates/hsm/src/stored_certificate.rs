@@ -13,8 +13,9 @@ use super::{Accepted, Context, Decide, Event, Hsm, RuleResult};
 use protocol::Operation;
 use protocol::Refusal;
 use protocol::stored_certificate::{
-    CertificateId, ListCertificates, MAX_CERTIFICATES, MAX_PART, MAX_VALUE, ReadCertificate,
-    RemoveCertificate, StoreCertificate, StoredCertificate,
+    CertificateId, CertificatePrint, CertificateVersion, CopyCertificate, ListCertificates, MAX_CERTIFICATES,
+    MAX_PART, MAX_VALUE, ReadCertificate, RemoveCertificate, RepeatCertificateRemoval, StoreCertificate,
+    StoredCertificate,
 };
 
 /// The maximum length of a certificate's label, in characters.
@@ -31,16 +32,6 @@ pub(super) struct StoredCertificates {
     /// snapshot stores this map separately.
     #[serde(skip)]
     pub(super) changes: OrdMap<CertificateId, u32>,
-}
-
-/// The version of a stored certificate. If two HSMs have different versions, the greater version wins. A removal is
-/// greater than any stored version. Stored versions are ordered by their number of changes, and then by their hash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum CertificateVersion {
-    /// The number of changes, and a hash of the content.
-    Stored(u32, [u8; 32]),
-    /// The certificate was removed. That is final, since a new certificate gets a new ID.
-    Removed,
 }
 
 /// A version of a certificate that another HSM offers.
@@ -67,6 +58,12 @@ impl Hsm {
     pub fn certificate_versions(&self) -> BTreeMap<CertificateId, CertificateVersion> {
         let ids: BTreeSet<_> = self.certificates.all.keys().chain(self.certificates.changes.keys()).collect();
         ids.into_iter().filter_map(|id| Some((*id, self.offer_certificate(*id)?.version()))).collect()
+    }
+
+    pub(super) fn certificate_prints(&self) -> BTreeMap<CertificateId, CertificatePrint> {
+        let label = |id| self.certificates.get(id).map_or_default(|certificate| certificate.label.clone());
+        let versions = self.certificate_versions().into_iter();
+        versions.map(|(id, version)| (id, CertificatePrint { version, label: label(id) })).collect()
     }
 
     /// Returns whether replication from another member would add, change or remove a certificate of this HSM.
@@ -179,6 +176,27 @@ impl Decide for StoreCertificate {
 impl Decide for RemoveCertificate {
     fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
         context.hsm.certificates.get(self.id)?;
+        Ok(Accepted::with_event(Event::CertificateRemoved(self.id)))
+    }
+}
+
+impl Decide for CopyCertificate {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        let Self { id, changes, certificate } = self.clone();
+        let offered = OfferedCertificate { id, changes, certificate: Some(Arc::new((*certificate).clone())) };
+        StoreCertificate { id, certificate }.decide(context)?;
+        // The certificate may have changed here since the client compared it.
+        if context.hsm.offer_certificate(id).is_some_and(|own| own.version() >= offered.version()) {
+            return Ok(Accepted::read(()));
+        }
+        Ok(Accepted::with_event(Event::CertificateFollowed(offered)))
+    }
+}
+
+impl Decide for RepeatCertificateRemoval {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<()> {
+        context.check_may_repeat_deletions()?;
+        // Another member may have got the removal first, and replicated it.
         Ok(Accepted::with_event(Event::CertificateRemoved(self.id)))
     }
 }

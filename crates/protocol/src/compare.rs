@@ -3,12 +3,15 @@
 //! In [`PrintUsers`] and [`PrintKeys`], "print" is short for "fingerprint". Fingerprints can be compared only within a
 //! *clone family*: a cluster together with the clusters that were made from its backups.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::direction::Life;
 use super::key_handle::KeyHandle;
 use super::metadata::RequestMetadata;
 use super::search::KeyRef;
+use super::stored_certificate::{CertificateId, CertificatePrint};
 use super::user::{UserId, UserType};
 
 /// A keyed hash of a value. Within one clone family, equal values have equal fingerprints. A fingerprint reveals
@@ -29,6 +32,8 @@ pub struct UserFingerprints {
     pub family: [u8; 16],
     /// The users, ordered by ID.
     pub users: Vec<UserFingerprint>,
+    /// The stored certificates, including the removed ones. They are few, so they need no request of their own.
+    pub certificates: BTreeMap<CertificateId, CertificatePrint>,
 }
 
 /// The identity and fingerprints of one user.
@@ -125,6 +130,9 @@ pub struct KeyFingerprint {
     /// Two values in one number: the [marks](Self::marks) in the bits of [`MARKS`], and the number of
     /// [approved changes](Self::approved_changes) in the other bits.
     pub approved: u32,
+    /// The stamp of the latest withdrawal of one of the key's rights, or 0. Equal keys differ in it if one HSM has missed
+    /// both a grant and a withdrawal of the same right.
+    pub last_withdrawal: u64,
     /// The approximate size in bytes of the key's masked object, the encrypted form in which HSMs copy it.
     pub size: u32,
 }

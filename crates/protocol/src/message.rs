@@ -120,6 +120,8 @@ impl Resource {
             _ if request.effect() != Effect::Change => None,
             (Request::StoreCertificate(store), _) => Some(Self::Certificate(store.id)),
             (Request::RemoveCertificate(remove), _) => Some(Self::Certificate(remove.id)),
+            (Request::CopyCertificate(copy), _) => Some(Self::Certificate(copy.id)),
+            (Request::RepeatCertificateRemoval(remove), _) => Some(Self::Certificate(remove.id)),
             (Request::DeleteKey(_) | Request::SetAttribute(_), _) | (_, Some(Service::ManageKey)) => {
                 request.key().map(Self::Key)
             }

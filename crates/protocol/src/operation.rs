@@ -63,7 +63,8 @@ use super::search::{KeyRef, SearchKeys};
 use super::second_factor::{Digest, GetDigest};
 use super::session::{GetTicket, JoinLogin, Login, Logout, ResumeLogin, Ticket};
 use super::stored_certificate::{
-    CertificateId, ListCertificates, ReadCertificate, RemoveCertificate, StoreCertificate, StoredCertificate,
+    CertificateId, CopyCertificate, ListCertificates, ReadCertificate, RemoveCertificate,
+    RepeatCertificateRemoval, StoreCertificate, StoredCertificate,
 };
 use super::user::{
     ChangePassword, CreateUser, DeleteUser, EndSessions, ForceDeleteUser, ListUsers, ResetCredentials,
@@ -350,4 +351,6 @@ operations! {
     RepeatKeyDeletions -> Rows<()>,           User,          Change,  0x11,   -;
     RepeatUserDeletion -> (),                 Officer,       Change,  0xa1,   -;
     ResetCredentials  -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
+    CopyCertificate   -> (),                  Officer,       Change,  0x100a, -;
+    RepeatCertificateRemoval -> (),           Officer,       Change,  0x100b, -;
 }

@@ -41,6 +41,25 @@ pub struct StoredCertificate {
     pub value: Vec<u8>,
 }
 
+/// The version of a stored certificate. If two HSMs have different versions, the greater version wins. A removal is
+/// greater than any stored version. Stored versions are ordered by their number of changes, and then by their hash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum CertificateVersion {
+    /// The number of changes, and a hash of the content.
+    Stored(u32, [u8; 32]),
+    /// The certificate was removed. That is final, since a new certificate gets a new ID.
+    Removed,
+}
+
+/// What a comparison of HSMs needs to know of a certificate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CertificatePrint {
+    /// The version, which tells who is behind.
+    pub version: CertificateVersion,
+    /// The label, which is empty if the certificate was removed.
+    pub label: String,
+}
+
 /// Stores a certificate, replacing any with the same ID.
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the types are self-explanatory")]
@@ -53,6 +72,24 @@ pub struct StoreCertificate {
 #[derive(Clone, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "the type is self-explanatory")]
 pub struct RemoveCertificate {
+    pub id: CertificateId,
+}
+
+/// Stores another HSM's version of a certificate, unless this HSM has a greater [version](CertificateVersion).
+#[derive(Clone, Serialize, Deserialize)]
+pub struct CopyCertificate {
+    /// The ID, which the copy keeps.
+    pub id: CertificateId,
+    /// How often the other HSM has stored the certificate.
+    pub changes: u32,
+    /// The content.
+    pub certificate: Box<StoredCertificate>,
+}
+
+/// Removes a certificate that another HSM has removed. An HSM that needs approvals for user management refuses that.
+#[derive(Clone, Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the type is self-explanatory")]
+pub struct RepeatCertificateRemoval {
     pub id: CertificateId,
 }
 
@@ -69,5 +106,7 @@ pub struct ReadCertificate {
 
 impl RequestMetadata for StoreCertificate {}
 impl RequestMetadata for RemoveCertificate {}
+impl RequestMetadata for CopyCertificate {}
+impl RequestMetadata for RepeatCertificateRemoval {}
 impl RequestMetadata for ListCertificates {}
 impl RequestMetadata for ReadCertificate {}

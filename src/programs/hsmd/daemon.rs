@@ -2,7 +2,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::{future, io};
+use std::{future, io, thread};
 
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
@@ -18,8 +18,8 @@ use hsmd::storage::directory::{self, DirectoryError, STORE};
 use monitoring::metrics::MetricsServer;
 use monitoring::notify;
 
-use super::detach;
 use super::store_watch::StoreWatch;
+use super::{detach, drift};
 
 /// The target of this module's log lines. Users filter the log by target, so it is fixed, and not derived from the
 /// module's path.
@@ -99,6 +99,14 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     tracing::info!(target: LOG_TARGET, "ready");
     if options.is_detached {
         detach::report_ready();
+    } else {
+        // `hsmd start` gives these warnings itself. A member that hangs must delay neither serving nor stopping.
+        let cluster = drift::cluster_of(dir);
+        thread::spawn(move || {
+            for warning in drift::warnings(&cluster) {
+                tracing::warn!(target: LOG_TARGET, "{warning}");
+            }
+        });
     }
     tokio::select! {
         _ = terminate.recv() => {}

@@ -1,19 +1,21 @@
-//! Names the running members of a cluster that have missed a change of users, for `hsmd start` and `hsmd status`.
+//! Names the running members of a cluster that have missed a change of users, for `hsmd run`, `hsmd start` and
+//! `hsmd status`.
 //!
 //! Users do not replicate. A member that was down during a change comes back without it, and may then refuse an
 //! application's password, or accept that of a deleted user.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use files::config::Config;
 use files::shell_argument;
 use hsm::{Accounts, Standing, UserDrift};
-use hsmd::provisioning::member_list::ListedMember;
+use hsmd::provisioning::member_list::{ListedMember, list_members};
 use hsmd::provisioning::source::named;
 use hsmd::serving::control::{ControlRequest, ailment, request};
 use hsmd::serving::health::Ailment;
+use hsmd::storage::directory::present_hsm_directories;
 use protocol::direction::Account;
 use protocol::user::UserType;
 
@@ -45,6 +47,19 @@ struct Missed<'a> {
     has_deletion: bool,
     /// Whether the member has a CO with outdated credentials.
     has_outdated_officer: bool,
+}
+
+/// Returns the warnings about the running members of the cluster in this directory.
+pub(super) fn warnings(cluster: &Path) -> Vec<String> {
+    let members = list_members(cluster).unwrap_or_default();
+    compare(cluster, &members, &probe(&members)).warnings
+}
+
+/// Returns the directory of the cluster to which `dir` belongs. That is `dir` itself, unless it is a member's directory.
+pub(super) fn cluster_of(dir: &Path) -> PathBuf {
+    let member = dir.canonicalize().unwrap_or_default();
+    let parent = member.parent().filter(|parent| present_hsm_directories(parent).contains(&member));
+    parent.unwrap_or(dir).to_owned()
 }
 
 /// Asks all members at once, because it takes seconds to find out that one hangs.

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use files::shell_argument;
 use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
 use hsmd::serving::daemon::DaemonInfo;
-use hsmd::storage::directory::present_hsm_directories;
 use rustix::process::geteuid;
 
 use super::detach::{self, Spawned};
@@ -42,7 +41,7 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
     // The cluster may be a copy of one that has just been deleted. A new HSM would take that cluster's last daemons for
     // its fellow members, and fetch their changes of keys. So wait up to two seconds for the addresses of all members.
     // That is no protection from a cluster that keeps running: afterwards, each HSM whose own address is free starts.
-    let cluster = cluster_of_member(dir).unwrap_or_else(|| dir.to_owned());
+    let cluster = drift::cluster_of(dir);
     wait_for_addresses_of(&cluster);
 
     let directories: Vec<_> = members.iter().map(|member| member.directory.clone()).collect();
@@ -86,23 +85,8 @@ pub(super) fn run(dir: &Path, format: LogFormat) -> Result<(), HsmdError> {
         warn(&warning, format);
     }
     print(&lines)?;
-    warn_of_drift(&cluster, format);
+    drift::warnings(&cluster).iter().for_each(|warning| warn(warning, format));
     if failed.is_empty() { Ok(()) } else { Err(HsmdError::NotStarted(failed)) }
-}
-
-/// Names the running members that have missed a change of users.
-fn warn_of_drift(cluster: &Path, format: LogFormat) {
-    let members = list_members(cluster).unwrap_or_default();
-    for warning in drift::compare(cluster, &members, &drift::probe(&members)).warnings {
-        warn(&warning, format);
-    }
-}
-
-/// If `dir` is the directory of a cluster's member, returns the directory of that cluster.
-fn cluster_of_member(dir: &Path) -> Option<PathBuf> {
-    let member = dir.canonicalize().ok()?;
-    let parent = member.parent()?;
-    present_hsm_directories(parent).contains(&member).then(|| parent.to_owned())
 }
 
 fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> {

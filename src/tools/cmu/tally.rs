@@ -204,6 +204,13 @@ impl Tally {
         self.rows.insert(number, Row::Excused(failure.clone()));
     }
 
+    /// Records that the [excused](Self::excused) servers do not have the change after all.
+    pub(super) fn withdraw_excuses(&mut self) {
+        for row in self.rows.values_mut().filter(|row| matches!(row, Row::Excused(_))) {
+            *row = Row::NotAttempted;
+        }
+    }
+
     /// Records why a server's response is unusable.
     pub(super) fn unusable(&mut self, number: usize, reason: &str) {
         self.unusable.insert(number, reason.to_owned());

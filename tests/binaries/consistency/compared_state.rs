@@ -63,6 +63,8 @@ const TABLE: &[(&str, Row)] = &[
     ("InsertKeys", CoveredBy("CreateKeys")),
     ("AmendKey", CoveredBy("SetAttribute")),
     ("RemoveCertificate", CoveredBy("StoreCertificate")),
+    ("CopyCertificate", CoveredBy("StoreCertificate")),
+    ("RepeatCertificateRemoval", CoveredBy("StoreCertificate")),
     ("DeregisterTrustAnchor", CoveredBy("RegisterTrustAnchor")),
     ("SetMutualTls", Case("enforce_mutual_tls", "mTLS enforcement: cluster on server 0; none on server 1")),
     ("SetKeyQuorum", Exempt("every HSM refuses it")),

@@ -110,3 +110,20 @@ fn the_hint_for_a_share_with_a_user_of_the_clone_copies_that_user_first() {
     family.play(&format!("server 0\n{}\nsyncHSM all", steps(&log, "up to date"))).with_code(0);
     assert_eq!(servers_with(&family, "dave"), [0, 1, 2, 3]);
 }
+
+#[test]
+fn a_withdrawal_passes_through_a_clone_that_never_had_the_right() {
+    // Server 2 is the clone in the middle, and server 3 stands for the last one.
+    let family = Family::start();
+    family.play_on(0, BOB, "shareKey 7 alice 1").with_code(0);
+    family.play("server 0\nsyncHSM 3").with_code(0);
+    family.play_on(0, BOB, "shareKey 7 alice 0").with_code(0);
+
+    let quiet = family.play("server 0\nsyncHSM 2").with_code(0).stdout;
+    assert!(quiet.contains("nothing to copy") && !quiet.contains("CAUTION"), "{quiet}");
+    let before = family.state(2);
+    family.play("server 0\nsyncHSM 2").with_code(0);
+    assert_eq!(family.state(2), before);
+
+    family.play("server 2\nsyncHSM 3\nexit\ncompareHSM").with_code(0);
+}

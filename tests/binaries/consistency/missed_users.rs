@@ -2,7 +2,7 @@
 
 use std::assert_matches;
 
-use testutils::cluster::{Cluster, PASSWORD, edit_servers};
+use testutils::cluster::{CO_PASSWORD, Cluster, PASSWORD, edit_servers};
 use testutils::process::{Exited, console, hsmd, kmu, run, utf8};
 
 use super::direction::steps;
@@ -41,6 +41,19 @@ fn status_and_start_name_the_member_and_their_repair_works() {
             .with_code(0);
         assert_eq!(hsmd_on(&cluster, "status").with_code(0).stderr, "");
     }
+}
+
+#[test]
+fn a_daemon_in_the_foreground_logs_that_warning() {
+    let cluster = Cluster::activated(2);
+    let _first = cluster.run_hsm(0);
+    let second = cluster.run_hsm(1);
+    cluster
+        .play(&format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\ncreateUser CU erin crypto123\ny\n"))
+        .with_code(0);
+    drop(second);
+
+    cluster.run_hsm(1).wait_for_log("hsm1 has missed a change of erin(CU)");
 }
 
 #[test]

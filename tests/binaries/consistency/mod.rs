@@ -1,6 +1,7 @@
 //! The HSMs of a cluster stay equal, or become equal again, despite faults, copies and overlapping changes.
 
 mod blocked_keys;
+mod certificates;
 mod compared_state;
 mod copy_warnings;
 mod destination_lists;

@@ -6,7 +6,8 @@ use std::path::Path;
 
 use testutils::cluster::CO_PASSWORD;
 use testutils::family::Family;
-use testutils::process::{Exited, cli, console, run, utf8};
+use testutils::process::{Exited, cli, console, kmu, run, utf8};
+use testutils::random::{SeededRandom, seed};
 
 use super::direction::{servers_with, steps, with_successor};
 
@@ -56,7 +57,9 @@ fn a_name_is_not_reused_while_a_member_is_missing_or_has_the_deleted_user() {
             family.restart(1);
         }
         for refused in [create_in_cli(&family), ignoring(&east, CREATE)] {
-            assert!(refused.code != Some(0) && refused.stdout.contains(REFUSAL), "{}", refused.stdout);
+            assert!(refused.stdout.contains(REFUSAL), "{}", refused.stdout);
+            // While a member is down, the login has been a partial success.
+            assert!(refused.code == Some(1) || (is_down && refused.code == Some(4)), "{}", refused.stdout);
             hint = refused.stdout;
         }
     }
@@ -130,4 +133,121 @@ fn a_co_copies_the_key_if_both_users_have_the_same_credentials() {
     assert!(refused.stdout.contains("let a CO copy the key"), "{}", refused.stdout);
     family.play("server 0\nsyncKey 6 2\nsyncKey 6 2").with_code(0);
     assert_eq!(servers_with(&family, "renamed"), [0, 1, 2]);
+}
+
+#[test]
+fn a_member_that_the_configuration_lacks_may_have_the_deleted_user_too() {
+    let family = with_successors_share("crypto456");
+    let copy = |options: &[&str], lines: &str| {
+        let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{lines}\n");
+        run(console(options).arg("--yes").args([0, 2].map(|server| family.config_of(server))), &lines)
+    };
+
+    let refused = copy(&[], "syncUser bob 1\nsyncKey 6 1").with_code(1).stdout;
+
+    assert!(
+        refused.contains("may still have a deleted user bob(CU); start the console with --all"),
+        "{refused}"
+    );
+    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+    copy(&["--all-members"], "syncUser bob all\nsyncKey 6 all").with_code(0);
+}
+
+#[test]
+fn a_source_that_never_had_the_deleted_user_asks_its_cluster() {
+    let family = Family::start();
+    let earlier = "server 1\ncreateUser CU carol leaver123\nsyncUser carol 2\ndeleteUser CU carol\nexit";
+    family.play(earlier).with_code(0);
+    family.administer(0, CREATE).with_code(0);
+    family.play_on(0, "CU alice crypto123", "shareKey 6 carol 1").with_code(0);
+
+    // The refusal for the clone does not keep the source's own cluster from the copy.
+    let copied = family.play("server 0\nsyncKey 6 1,2").with_code(4).stdout;
+
+    assert!(
+        copied.contains("success on server 1") && copied.contains("server 2 still has a deleted"),
+        "{copied}"
+    );
+}
+
+#[test]
+fn a_restored_user_is_no_successor() {
+    let mut family = Family::start();
+    family.play(&format!("{CREATE}\nserver 0\ndeleteUser CU carol\nserver 1\nsyncUser carol 0")).with_code(0);
+    family.play_on(0, "CU alice crypto123", "shareKey 6 carol 1").with_code(0);
+    family.stop(3);
+
+    let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\nsyncKey 6 2\n");
+    let copied = family.play_with(&["--allow-unreachable"], &lines).stdout;
+
+    assert!(copied.contains("syncKey success"), "{copied}");
+}
+
+/// Each carol has a password of her own, and a share of key 6. Her share must never be in a cluster with an earlier carol.
+#[test]
+fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
+    let mut family = Family::start();
+    let east = family.clusters[0].config();
+    let mut random = SeededRandom::new(seed(), "reused names");
+    let mut password = "nobodys".to_owned();
+    let mut successors = 0;
+    for step in 0..24 {
+        let down = random.below(8);
+        if down < 4 {
+            family.stop(down);
+        }
+        let source = usize::from(down == 0);
+        let destination = random.weighted(&[(1, "2"), (1, "3"), (2, "all")]);
+        let on_all = |line: &str| {
+            let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver {source}\n{line}\n");
+            family.play_with(&["--allow-unreachable", "--on-error", "continue"], &lines)
+        };
+        match random.below(5) {
+            0 | 1 => {
+                ignoring(&east, "deleteUser CU carol");
+                let next = format!("carols{step}pw");
+                if ignoring(&east, &format!("createUser CU carol {next}"))
+                    .stdout
+                    .contains("createUser success")
+                {
+                    let share =
+                        format!("loginHSM CU alice crypto123\nshareKey 6 carol 1\nsetAttribute 6 3 {next}\n");
+                    run(
+                        console(&["--yes", "--on-refusal", "ignore", "--allow-unreachable"]).arg(&east),
+                        &share,
+                    );
+                    password = next;
+                    successors += 1;
+                }
+            }
+            2 => drop(on_all(&format!("syncKey 6 {destination}"))),
+            3 => drop(on_all(&format!("syncHSM {destination} {}", random.weighted(&[(1, "keys"), (1, "")])))),
+            _ => drop(on_all(&format!("syncUser carol {destination}"))),
+        }
+        if down < 4 {
+            family.restart(down);
+        }
+
+        assert_only_she_has_her_share(&family, &password, step);
+    }
+    assert!(successors > 1);
+}
+
+fn assert_only_she_has_her_share(family: &Family, password: &str, step: usize) {
+    // The key's label is the password of the carol with whom that version is shared.
+    let contents = [0, 1, 2, 3].map(|server| family.contents(server));
+    let is_her_share =
+        |row: &String| row.contains(password) && row.split([' ', ',']).any(|word| word == "carol");
+    let has_share = |server: usize| contents[server].iter().any(is_her_share);
+    for server in
+        (0..4).filter(|it| contents[*it].contains("CU carol") && (has_share(*it) || has_share(it ^ 1)))
+    {
+        let login = format!("loginHSM -u CU -s carol -p {password}\n");
+        let output = run(&mut kmu(&[utf8(&family.config_of(server))]), &login);
+        assert!(
+            output.stdout.contains("HSM Return: SUCCESS"),
+            "step {step}, server {server}: {}",
+            output.stdout
+        );
+    }
 }

@@ -59,7 +59,9 @@ impl Facts<'_> {
             Rule::Hsm1UserQuota => self.exceeds_users(HSM1_USERS),
             Rule::MlDsa => new_or_signature_keys().any(|key| key.key_type == KeyType::MlDsa),
             Rule::MutualTls => self.configures_mutual_tls(),
-            Rule::CertificateStorage => matches!(self.request, Request::StoreCertificate(_)),
+            Rule::CertificateStorage => {
+                matches!(self.request, Request::StoreCertificate(_) | Request::CopyCertificate(_))
+            }
             Rule::FixedAttribute => self.sets_attribute_fixed_on_hsm1(),
             Rule::DuplicateKeyId => self.repeats_key_id(),
             // Clients check these.

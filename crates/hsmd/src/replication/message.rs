@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::view::{Digest, Digests, ListedKey};
-use hsm::{CertificateVersion, OfferedCertificate, OfferedKey};
+use hsm::{OfferedCertificate, OfferedKey};
 use protocol::dots::Dots;
 use protocol::message::Resource;
 use protocol::search::KeyRef;
-use protocol::stored_certificate::CertificateId;
+use protocol::stored_certificate::{CertificateId, CertificateVersion};
 
 /// A caller's claim to be a member, with its signature.
 #[derive(Serialize, Deserialize)]

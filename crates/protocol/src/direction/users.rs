@@ -90,11 +90,16 @@ impl Evidence {
             && !matches!(self.user_deletion(account, route), Ok(None))
     }
 
-    /// Returns whether a member of an HSM's cluster remembers the deletion of a user of this account.
+    /// Returns whether an HSM's user has the name of another user, whom a member of that HSM's cluster has deleted. A user
+    /// who was deleted and restored is no successor.
     #[must_use]
-    pub fn remembers_deletion(&self, account: &Account, number: usize) -> bool {
-        self.members([number])
-            .any(|(_, past)| past.users.get(account).and_then(UserPast::last_deletion).is_some())
+    pub fn is_successor(&self, account: &Account, number: usize) -> bool {
+        let Some(Life { identity, .. }) = self.life(account, number) else { return false };
+        self.members([number]).filter_map(|(_, past)| past.users.get(account)).any(|past| {
+            // Only its ended shares remain of a deletion by release 2.0.0, or on a member that has left.
+            past.deletions.iter().any(|deletion| deletion.identity != identity)
+                || past.ended_shares.open_dots().any(|dot| dot.stamp <= identity.stamp)
+        })
     }
 
     /// Returns whether an HSM's cluster has deleted a user of this account, and no member has a successor yet.
@@ -104,7 +109,7 @@ impl Evidence {
         let has_successor = |(holder, past): &(usize, &UserPast)| {
             past.life.is_some() && facts.fates(*holder).all(|(_, fate)| fate == Fate::Alive)
         };
-        self.remembers_deletion(account, number) && !facts.0.iter().any(has_successor)
+        facts.0.iter().any(|(_, past)| past.last_deletion().is_some()) && !facts.0.iter().any(has_successor)
     }
 
     /// Returns the life of the user whom an HSM has.

@@ -28,7 +28,7 @@ impl Successors {
         let mut accounts =
             Vec::from_iter(owner.iter().chain(&shared_with).map(|name| Account::new(UserType::Cu, name)));
         let evidence = recall(session, RecallPast { users: accounts.clone(), keys: Vec::new() });
-        accounts.retain(|account| evidence.remembers_deletion(account, source_hsm));
+        accounts.retain(|account| evidence.is_successor(account, source_hsm));
         Self { accounts, source_hsm, evidence }
     }
 

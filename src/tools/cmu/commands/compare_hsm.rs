@@ -39,7 +39,7 @@ users and keys; a CU compares only their own keys. What a server lacks is delete
 otherwise missing.
 
 Users are compared by credentials, second factor, registered key and lock state. Keys are compared by value, owner,
-sharing, attributes and quorum. Stored certificates, trust anchors and user IDs are compared too. Letters stand for
+sharing, attributes and quorum. Stored certificates, trust anchors and user IDs are compared too; a certificate by its content. Letters stand for
 values that are not shown. If the differences do not fit the screen, they are summarized; add full to list them all.
 Scripts always get the full list.
 
@@ -385,15 +385,15 @@ fn plan_text(source: usize, plans: &[CopyPlan], newer: &[String], remark_prefix:
         "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
     );
     let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
-    let has_partial_keys = plans.iter().any(CopyPlan::has_partial_keys);
+    let needs_sync_hsm = plans.iter().any(CopyPlan::needs_sync_hsm);
     if !lines.is_empty() {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
-    } else if newer.is_empty() && !has_partial_keys {
+    } else if newer.is_empty() && !needs_sync_hsm {
         text.push_str(&format!("{remark_prefix}There is nothing to copy.\n"));
     }
     text += &newer_text(source, newer, remark_prefix);
     // This command comes last, because it fails for the rights that it leaves out, and a failure can end a script.
-    if has_partial_keys {
+    if needs_sync_hsm {
         text.push_str(&format!("server {source}\nsyncHSM all keys\nexit\n"));
     }
     text + &skipped_lines(plans, remark_prefix, Items::text)

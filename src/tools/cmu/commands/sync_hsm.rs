@@ -23,7 +23,7 @@ use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::dry_run::DryRun;
 use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
-use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_users, execute_plans};
+use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_objects, execute_plans};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
 use client::interrupt::Interrupt;
@@ -40,7 +40,8 @@ pub(super) static COMMAND: Command = Command {
     description: "\
 Copies users and keys from the selected server to another server, to a list such as 3-5 or 3,4, or to all others. You
 can restrict this to users, to keys, or to the keys of one user, given by name or by ID on the selected server. You must
-be logged in on all of these servers. A CO can copy users and keys; a CU only their own keys.
+be logged in on all of these servers. A CO can copy users and keys, and with the keys the stored certificates; a CU only
+their own keys.
 
 The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
 and prompts for confirmation. Users are copied before their keys. No key is replaced by a different key with the same
@@ -51,12 +52,12 @@ The copies only go forwards. A key loses a share or a permission only if the sou
 keeps a label or ID that is newer than the source's. No user, key or right comes back that either cluster has deleted
 or withdrawn. With -restore, they all come back, and each key is copied exactly.
 
-With -delete, the destination also loses the users and keys that the source's cluster has deleted. What that cluster
+With -delete, the destination also loses the users, keys and certificates that the source's cluster has deleted. What that cluster
 never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
 
 Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
 additional users and keys on it count only if -delete had to leave them. After a copy to another cluster, the exit code
-is also 4 if the selected server is behind a member of its own cluster.",
+is also 4 if the selected server is behind a member of its own cluster. A missed deletion counts only with -delete.",
     example: "syncHSM all",
     successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertKeys>().in_server_mode()),
@@ -132,7 +133,7 @@ impl Action for SyncHsm {
             return Err(Stop::Servers);
         }
         if plans.iter().all(CopyPlan::is_empty) {
-            sync.pass_on_lives(&plans)?;
+            sync.pass_on_history(&plans)?;
             // There is nothing to copy, so the first comparison is also the final one.
             let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
             return sync.finish(&results, &plans, covers_all_servers);
@@ -141,7 +142,7 @@ impl Action for SyncHsm {
         confirm_with_banner(sync.session)?;
         let results = sync.copy(&plans)?;
         // This follows the copies, because they end the shares that a successor must not inherit.
-        sync.pass_on_lives(&plans)?;
+        sync.pass_on_history(&plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
     }
@@ -267,10 +268,10 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    fn pass_on_lives(&mut self, plans: &[CopyPlan]) -> Result<(), Stop> {
+    fn pass_on_history(&mut self, plans: &[CopyPlan]) -> Result<(), Stop> {
         let source = self.source;
         let interrupt = self.session.interrupt.clone();
-        let copying = async |cluster: &mut _| copy_equal_users(cluster, source, plans, &interrupt).await;
+        let copying = async |cluster: &mut _| copy_equal_objects(cluster, source, plans, &interrupt).await;
         Ok(self.session.without_fault_count(copying)?)
     }
 

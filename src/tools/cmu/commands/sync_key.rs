@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::arguments::KEY_HANDLE;
 use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
-use crate::tools::cmu::compare::{check_copied_key, check_users_of_key, warn_after_key_copy};
+use crate::tools::cmu::compare::{check_copied_key, obstacle_to_key, warn_after_key_copy};
 use crate::tools::cmu::fan_out::left_behind::warn_of_waiting_key;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report, copy_to_each};
@@ -23,8 +23,8 @@ pub(in crate::tools::cmu) static COMMAND: Command = Command {
     description: "\
 Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
-differs, the command prompts before replacing it. It refuses if the destination's cluster still has a deleted user with
-the name of one of the key's users.
+differs, the command prompts before replacing it. If one of the key's users has the name of a deleted user, all members
+of the destination's cluster must be listed and logged in, and none may still have the deleted user.
 
 The destination can also be a list, such as 3-5 or 3,4, or all. The other HSMs of a destination's cluster get the key
 only later, by replication. The exit code is 4 if only some destinations get the key, or if one keeps a part of its own
@@ -50,12 +50,16 @@ impl Action for SyncKey {
         let (source, destinations) = self.destinations.resolve(session)?;
         let handle = self.handle;
         session.reconnect(&[&[source], destinations.as_slice()].concat());
-        for destination in destinations.iter().copied() {
-            check_users_of_key(session, Route { source, destination }, handle)?;
-        }
 
         let mut copied = None;
         let result = copy_to_each(session, source, &destinations, |session, route| {
+            if let Some(reason) =
+                obstacle_to_key(session, Route { source, destination: route.destination }, handle)
+            {
+                session.console.print(&format!("syncKey failed: Key {handle}: {reason}\n"));
+                session.tally.left_out(route.destination, &reason);
+                return Err(Stop::Servers);
+            }
             let inserted = copy_and_report(session, route, &destinations, &*self)?;
             let result = check_copied_key(session, source, route.destination, handle, &inserted);
             warn_after_key_copy(session, source, route.destination, handle);

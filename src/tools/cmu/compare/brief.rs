@@ -55,6 +55,7 @@ impl Items {
         match self {
             Self::Users(names) => format!("{} users", names.len()),
             Self::Keys(handles) => format!("{} keys", handles.len()),
+            Self::Certificates(labels) => format!("{} certificates", labels.len()),
         }
     }
 }

@@ -4,7 +4,8 @@ use super::inventory::Inventory;
 use protocol::compare::KeyFingerprint;
 use protocol::key::KeyHandle;
 
-/// Calls `visit` for each handle whose key is not the same everywhere, with each server's version of that key.
+/// Calls `visit` for each handle whose key is not the same everywhere, with each server's version of that key. A
+/// key that looks the same may still differ in the withdrawals that the servers know of.
 pub(super) fn visit_differing_keys(
     all: &[&Inventory],
     mut visit: impl FnMut(KeyHandle, &[Option<&KeyFingerprint>]),
@@ -30,7 +31,8 @@ fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&
     all.iter().zip(user_ids).zip(keys).skip(1).all(|((inventory, user_ids), key)| {
         key.is_some_and(|key| {
             let is_equal = (key.value, key.attributes, key.m_value, key.approved)
-                == (first_key.value, first_key.attributes, first_key.m_value, first_key.approved);
+                == (first_key.value, first_key.attributes, first_key.m_value, first_key.approved)
+                && key.last_withdrawal == first_key.last_withdrawal;
             is_equal
                 && match user_ids {
                     UserIds::SameAsFirst => {

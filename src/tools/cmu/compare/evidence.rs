@@ -69,7 +69,9 @@ fn requests(all: &[&Inventory]) -> Vec<RecallPast> {
         };
         one.users.keys().eq(next.users.keys()) && details(one) == details(next)
     };
-    if keys.is_empty() && all.array_windows().all(has_same_users) {
+    let has_same_certificates = |[one, next]: &[&Inventory; 2]| one.certificates == next.certificates;
+    if keys.is_empty() && all.array_windows().all(|pair| has_same_users(pair) && has_same_certificates(pair))
+    {
         return Vec::new();
     }
 

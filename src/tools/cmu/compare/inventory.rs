@@ -12,6 +12,7 @@ use crate::ui::sanitize::shown;
 use protocol::compare::{KeyFingerprint, KeyFingerprints, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::direction::Account;
 use protocol::key::KeyHandle;
+use protocol::stored_certificate::{CertificateId, CertificatePrint, CertificateVersion};
 use protocol::user::{UserId, UserType};
 
 /// A user's type and case-folded name.
@@ -85,6 +86,8 @@ pub(in crate::tools::cmu) struct Inventory {
     /// All users except the built-in appliance user (AU), which is specific to each HSM.
     pub(in crate::tools::cmu) users: BTreeMap<Name, UserFingerprint>,
     pub(in crate::tools::cmu) keys: KeyPages,
+    /// The stored certificates, including the removed ones.
+    pub(super) certificates: BTreeMap<CertificateId, CertificatePrint>,
     /// The handles under which another HSM of this cluster has a different key.
     pub(super) unordered: BTreeSet<KeyHandle>,
     /// The name of each user, including the AU. Keys refer to their users by ID, so each key needs several lookups.
@@ -92,12 +95,23 @@ pub(in crate::tools::cmu) struct Inventory {
 }
 
 impl Inventory {
-    pub(super) fn new(number: usize, UserFingerprints { family, users }: UserFingerprints) -> Self {
+    pub(super) fn new(
+        number: usize,
+        UserFingerprints { family, users, certificates }: UserFingerprints,
+    ) -> Self {
         let name = |user: &UserFingerprint| Name::new(user.user_type, &user.name);
         let names = users.iter().map(|user| (user.id, name(user))).collect();
         let users = users.into_iter().filter(|user| user.user_type != UserType::Au);
         let users = users.map(|user| (name(&user), user)).collect();
-        Self { number, family, users, keys: KeyPages::default(), unordered: BTreeSet::new(), names }
+        Self {
+            number,
+            family,
+            users,
+            keys: KeyPages::default(),
+            certificates,
+            unordered: BTreeSet::new(),
+            names,
+        }
     }
 
     pub(super) fn add_keys(&mut self, pages: Vec<KeyFingerprints>) {
@@ -124,6 +138,13 @@ impl Inventory {
 
     pub(in crate::tools::cmu) fn is_co_with_second_factor(&self, name: &Name) -> bool {
         name.user_type == UserType::Co && self.details(name).is_some_and(|details| details.second_factor)
+    }
+
+    /// Returns whether a certificate has content with this hash, under whichever ID.
+    pub(super) fn has_certificate(&self, hash: &[u8; 32]) -> bool {
+        self.certificates
+            .values()
+            .any(|it| matches!(&it.version, CertificateVersion::Stored(_, own) if own == hash))
     }
 
     /// Returns whether every user has the same ID on both servers.

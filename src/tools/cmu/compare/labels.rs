@@ -59,7 +59,7 @@ impl Labels {
                     handles.iter().map(|handle| format!("{handle}{}", self.quoted(*handle))).collect();
                 format!("{word} {}", keys.join(", "))
             }
-            Items::Keys(_) | Items::Users(_) => items.text(),
+            Items::Keys(_) | Items::Users(_) | Items::Certificates(_) => items.text(),
         }
     }
 

@@ -32,10 +32,10 @@ pub(super) use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{
-    CAN_LOG_IN, CopyPlan, Deleting, HeldBack, Items, Missed, Selection, SkipReason, Skipped, Wanted,
-    fit_to_clusters, missed_by_source, plan_all,
+    CAN_LOG_IN, CertificateChange, CopyPlan, Deleting, HeldBack, Items, Missed, Selection, SkipReason,
+    Skipped, Wanted, fit_to_clusters, missed_by_source, plan_all,
 };
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
-pub(super) use recent_users::{RecentUsers, users_of_each, users_of_key};
-pub(super) use reused_names::{Reuse, check_users_of_key};
+pub(super) use recent_users::{LOOK_UP_TIMEOUT, RecentUsers, users_of_each, users_of_key};
+pub(super) use reused_names::{Reuse, obstacle_to_key};

@@ -1,4 +1,4 @@
-//! Finds the differences that `syncHSM` does not repair: certificates, mutual TLS settings, quorums, and user IDs.
+//! Finds the differences besides users and keys: certificates, mutual TLS settings, quorums, and user IDs.
 //!
 //! A quorum is compared by its M value, the number of approvals that it requires.
 
@@ -175,8 +175,26 @@ fn compare_certificates(
 ) -> Result<Vec<OtherDifference>, Stop> {
     let mut found = Vec::new();
     let ids = read_from_each(session, inventories, ListCertificates)?.into_values().flatten().flatten();
+    let mut by_id = Vec::new();
     for id in ids.collect::<BTreeSet<_>>() {
-        let all = read_from_each(session, inventories, ReadCertificate { id })?;
+        by_id.push(read_from_each(session, inventories, ReadCertificate { id })?);
+    }
+    let mut reported = Vec::new();
+    for replies in &by_id {
+        // A certificate that was stored separately on two clusters has two IDs, but is no difference.
+        let under_other_id = |number: &usize| {
+            let mut own = by_id.iter().filter_map(|other| other.get(number)?.as_ref());
+            own.find(|own| replies.values().flatten().any(|version| version == *own))
+        };
+        let all = BTreeMap::from_iter(
+            replies
+                .iter()
+                .map(|(number, reply)| (*number, reply.as_ref().or_else(|| under_other_id(number)))),
+        );
+        if reported.contains(&all) {
+            continue;
+        }
+        reported.push(all.clone());
         let label = all.values().flatten().next().map(|first| shown(&first.label)).unwrap_or_default();
         let difference =
             OtherDifference::of(format!("Certificate \"{label}\""), all.into_iter(), format_version_letter);

@@ -60,6 +60,7 @@ impl Preview<'_> {
         let added = [
             Items::Users(users.map(|(_, name, _)| name.clone()).collect()),
             Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
+            self.plan.copied_certificates(),
         ];
         let replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
         let deleted: usize = self.plan.deletions().map(|items| items.len()).sum();
@@ -83,7 +84,11 @@ impl Preview<'_> {
 
     fn additions(&self, items: &Items) -> String {
         let names = self.labels.compact(items);
-        let noun = if matches!(items, Items::Users(_)) { "user" } else { "key" };
+        let noun = match items {
+            Items::Users(_) => "user",
+            Items::Keys(_) => "key",
+            Items::Certificates(_) => "certificate",
+        };
         match names.len() {
             ..=MAX_ADDITIONS_LENGTH => names,
             _ => format!("{}; compareHSM full names them", counted(items.len(), noun)),

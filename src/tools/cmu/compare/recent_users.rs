@@ -15,11 +15,14 @@ use super::inventory::{Inventory, Name};
 use crate::tools::cmu::Session;
 use protocol::amendment::InspectKey;
 use protocol::compare::PrintUsers;
-use protocol::direction::RecallPast;
 use protocol::key::KeyHandle;
 
 /// How long a change by another client may go unnoticed.
 const MAX_AGE: Duration = Duration::from_secs(5);
+
+/// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
+/// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
+pub(in crate::tools::cmu) const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The users that a session has fetched lately.
 #[derive(Default)]
@@ -33,7 +36,7 @@ pub(crate) struct RecentUsers {
 struct Fetched {
     users: Rc<Inventory>,
     /// The users who have the name of a deleted user, once the server has been asked for that.
-    reused_names: Option<Vec<Name>>,
+    successors: Option<Vec<Name>>,
     requested_at: Instant,
     /// The number of directives that had run when the users were requested.
     directives: u64,
@@ -67,21 +70,17 @@ pub(in crate::tools::cmu) fn users_of_key(
     [&key.owner].into_iter().chain(&key.shared_with).filter_map(|id| users.name(*id)).cloned().collect()
 }
 
-/// Returns a server's users, and those among them who have the name of a user whom that server has deleted.
-pub(super) fn reused_names_on(
+/// Returns a server's users, and those among them who have the name of a deleted user. If the cache lacks the latter,
+/// `find` selects them from all names.
+pub(super) fn successors_on(
     session: &mut Session<'_>,
     number: usize,
+    find: impl FnOnce(&mut Session<'_>, &[Name]) -> Vec<Name>,
 ) -> Option<(Rc<Inventory>, Vec<Name>)> {
     let users = users_of_each(session, &[number]).remove(&number)?;
-    if let Some(names) = &session.recent_users.by_server.get(&number)?.reused_names {
-        return Some((users, names.clone()));
-    }
-    let request = RecallPast { users: users.users.keys().map(Name::account).collect(), keys: Vec::new() };
-    let past = session.reply_without_fault_count(number, request)?;
-    let is_reused =
-        |name: &&Name| past.users.get(&name.account()).is_some_and(|it| it.last_deletion().is_some());
-    let names = Vec::from_iter(users.users.keys().filter(is_reused).cloned());
-    session.recent_users.by_server.get_mut(&number)?.reused_names = Some(names.clone());
+    let known = session.recent_users.by_server.get(&number)?.successors.clone();
+    let names = known.unwrap_or_else(|| find(session, &Vec::from_iter(users.users.keys().cloned())));
+    session.recent_users.by_server.get_mut(&number)?.successors = Some(names.clone());
     Some((users, names))
 }
 
@@ -103,7 +102,7 @@ pub(in crate::tools::cmu) fn users_of_each(
     if !unknown.is_empty() {
         for (number, users) in session.replies_without_fault_count(&unknown, PrintUsers) {
             let users = Rc::new(Inventory::new(number, users));
-            let fetched = Fetched { users, reused_names: None, requested_at, directives };
+            let fetched = Fetched { users, successors: None, requested_at, directives };
             session.recent_users.by_server.insert(number, fetched);
         }
     }

@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::inventory::{Inventory, Name};
-use super::recent_users::{reused_names_on, users_of_key};
+use super::recent_users::{LOOK_UP_TIMEOUT, successors_on, users_of_key};
 use crate::tools::advice::has_same_credentials;
 use crate::tools::cmu::advice::steps::current_user;
 use crate::tools::cmu::{Session, Stop};
-use client::cluster::{Peers, peers};
+use crate::tools::sdk3::format_address;
+use client::cluster::{Peers, Server, authenticated_users_uncounted, peers};
 use protocol::compare::PrintUsers;
 use protocol::direction::{Evidence, RecallPast, Route};
 use protocol::key::KeyHandle;
@@ -61,40 +62,39 @@ impl Reuse {
         };
         let reason =
             format!("{name} was deleted, so that name is reused on all members of a cluster or on none");
-        let hint =
-            format!("No user was created. {way_on}\nTo bring the same user back instead, use server mode.");
+        let hint = format!("No user was created. To bring the same user back, use server mode. {way_on}");
         Err(Stop::failed(reason).with_hint(hint))
     }
 }
 
-/// Fails if `syncKey` would hand the key to a deleted user.
-pub(in crate::tools::cmu) fn check_users_of_key(
+/// Returns the reason why `syncKey` must not copy a key, if a deleted user would get it.
+pub(in crate::tools::cmu) fn obstacle_to_key(
     session: &mut Session<'_>,
     route: Route,
     handle: KeyHandle,
-) -> Result<(), Stop> {
-    let Some((source, mut names)) = reused_names_on(session, route.source) else { return Ok(()) };
-    if names.is_empty() {
-        return Ok(());
+) -> Option<String> {
+    // If the source does not show its users or the key, or the destination has no login, the copy fails by itself.
+    let (source, mut names) = successors_on(session, route.source, |session, names| {
+        let evidence = recall_users(session, &[route.source], names);
+        names.iter().filter(|name| evidence.is_successor(&name.account(), route.source)).cloned().collect()
+    })?;
+    if names.is_empty() || current_user(session, route.destination).is_none() {
+        return None;
     }
-    // If the source does not show the key, the extraction fails too, and gives the reason.
     let users = users_of_key(session, route.source, handle);
     names.retain(|name| users.contains(name));
-    // The same goes for a destination that is down, or on which nobody is logged in.
-    if names.is_empty() || current_user(session, route.destination).is_none() {
-        return Ok(());
+    if names.is_empty() {
+        return None;
     }
 
     let evidence = recall_users(session, &[route.source, route.destination], &names);
-    let obstacles = find_obstacles(session, &evidence, (&source, route.destination), &names, |_, _| false);
-    obstacles
+    find_obstacles(session, &evidence, (&source, route.destination), &names, |_, _| false)
         .into_values()
         .next()
-        .map_or(Ok(()), |reason| Err(Stop::failed(format!("Key {handle}: {reason}"))))
 }
 
-/// Returns the `successors` on the source whose keys must not enter the cluster of `destination`, each with the
-/// reason. `is_planned` tells whether a user will be copied to a server before the keys are.
+/// Returns the `successors` on the source whose keys must not enter the cluster of `destination`, each with the reason.
+/// `is_planned` tells whether a user will be copied to a server before the keys are.
 pub(super) fn find_obstacles(
     session: &mut Session<'_>,
     evidence: &Evidence,
@@ -106,34 +106,57 @@ pub(super) fn find_obstacles(
     if successors.is_empty() {
         return obstacles;
     }
-    for member in members_of(session, evidence, destination).listed {
-        let route = Route { source: source.number, destination: member };
-        let mut users = None;
+    let Peers { listed, unlisted } = members_of(session, evidence, destination);
+    for member in listed {
         for name in successors.iter().filter(|name| !is_planned(member, name)) {
-            let reason = if !evidence.has_asked(member) {
-                format!(
-                    "server {member} may still have a deleted user {name}, but is down or has no login; repeat the \
-                     copy when it answers"
-                )
-            } else if evidence.has_predecessor(&name.account(), route) {
-                let users = users.get_or_insert_with(|| {
-                    session.reply_without_fault_count(member, PrintUsers).map(|it| Inventory::new(member, it))
-                });
-                // Only a CO sees credentials. If they are equal, the deleted user can log in as her successor anyway.
-                let copy = format!("syncUser {name} {member}");
-                let way_on = match source.details(name).zip(users.as_ref().and_then(|it| it.details(name))) {
-                    Some((original, present)) if has_same_credentials(original, present) => continue,
-                    Some(_) => format!("first copy the new one: {copy}"),
-                    None => format!("let a CO copy the key, or first the new user: {copy}"),
-                };
-                format!("server {member} still has a deleted user {name}, who would get the key; {way_on}")
-            } else {
-                continue;
-            };
-            obstacles.entry(name.clone()).or_insert(reason);
+            if let Some(reason) = obstacle_on(session, evidence, (source, member), name) {
+                obstacles.entry(name.clone()).or_insert(reason);
+            }
+        }
+    }
+
+    // Anybody may list an HSM's users, but only a login shows which of two namesakes it has.
+    let lists = session.watched(async |_| authenticated_users_uncounted(&unlisted, LOOK_UP_TIMEOUT).await);
+    for (dial, users) in unlisted.iter().zip(lists) {
+        let names = users.iter().flatten().map(|user| Name::new(user.user_type, &user.name));
+        for name in names.filter(|name| successors.contains(name)) {
+            let reason = format!(
+                "{} is not in the configuration, and may still have a deleted user {name}; start the console with \
+                 --all-members",
+                format_address(&dial.hostname, dial.port)
+            );
+            obstacles.entry(name).or_insert(reason);
         }
     }
     obstacles
+}
+
+/// Returns why a `member` of the destination's cluster must not get the keys of the source's user `name`, if it must not.
+fn obstacle_on(
+    session: &mut Session<'_>,
+    evidence: &Evidence,
+    (source, member): (&Inventory, usize),
+    name: &Name,
+) -> Option<String> {
+    let copy = format!("syncUser {name} {member}");
+    if !evidence.has_asked(member) {
+        let way_on = match session.server(member).is_some_and(Server::is_connected) {
+            true => format!("log in there too, or let a CO copy the new user first: {copy}"),
+            false => "repeat the copy when it answers".to_owned(),
+        };
+        return Some(format!("server {member} may still have a deleted user {name}; {way_on}"));
+    }
+    if !evidence.has_predecessor(&name.account(), Route { source: source.number, destination: member }) {
+        return None;
+    }
+    // Only a CO sees credentials. If they are equal, the deleted user can log in as her successor anyway.
+    let users = session.reply_without_fault_count(member, PrintUsers).map(|it| Inventory::new(member, it));
+    let way_on = match source.details(name).zip(users.as_ref().and_then(|it| it.details(name))) {
+        Some((original, present)) if has_same_credentials(original, present) => return None,
+        Some(_) => format!("first copy the new one: {copy}"),
+        None => format!("let a CO copy the key, or first the new user: {copy}"),
+    };
+    Some(format!("server {member} still has a deleted user {name}, who would get the key; {way_on}"))
 }
 
 /// Returns the members of a server's cluster, including that server.

@@ -178,7 +178,11 @@ impl<'a, 'b> PendingChange<'a, 'b> {
         mut prepared: PreparedChange,
         request: &PreparedRequest<O>,
     ) -> Result<(), Stop> {
-        self.change.reuses.iter().try_for_each(|reuse| reuse.check(prepared.servers()))?;
+        if let Err(stop) = self.change.reuses.iter().try_for_each(|reuse| reuse.check(prepared.servers())) {
+            // A server whose refusal was excused has the deleted user, and must not count as a success.
+            self.session.tally.withdraw_excuses();
+            return Err(stop);
+        }
 
         // For `shareKey`, a user ID must mean the same user on all servers. That may still be unchecked on a server,
         // for example one that was down at first, so check it now. Any request to a server ends the reservation that

@@ -7,22 +7,19 @@
 //! The requests for these warnings do not count toward an injected fault.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use crate::tools::advice::{Passwords, has_same_credentials};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::compare::{Name, format_ranges, format_servers, users_of_each, users_of_key};
+use crate::tools::cmu::compare::{
+    LOOK_UP_TIMEOUT, Name, format_ranges, format_servers, users_of_each, users_of_key,
+};
 use crate::tools::cmu::transfer::route::CopyRoute;
 use crate::tools::sdk3::format_address;
 use client::cluster::{Dial, Peers, authenticated_users_uncounted, peers};
 use protocol::compare::UserDetails;
 use protocol::key::KeyHandle;
 use protocol::user::{ListUsers, UserRow, UserType};
-
-/// How long to wait for an HSM's list of users. The list is requested on a separate connection. On the session's own
-/// connection, an HSM that hangs would keep the operator waiting for longer, and the timeout would end the login.
-const LOOK_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A warning about more users than this gives their number instead of their names.
 const MAX_NAMED_USERS: usize = 10;

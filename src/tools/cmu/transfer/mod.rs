@@ -1,8 +1,10 @@
 //! Copies users and keys between servers.
 //!
 //! This file makes the copies for `syncHSM`, which has a [`CopyPlan`] for each destination: users first, then their
-//! keys. `deleting` makes the plan's deletions. [`route`] copies one object, for `syncKey` and `syncUser`.
+//! keys. `deleting` makes the plan's deletions, and `certificates` its changes of certificates. [`route`] copies one
+//! object, for `syncKey` and `syncUser`.
 
+mod certificates;
 mod deleting;
 pub(super) mod dry_run;
 mod progress;
@@ -21,6 +23,7 @@ use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::user::UserId;
 
+use certificates::{CertificateResults, change_certificates};
 use deleting::{Deleter, Deletions, Phase};
 pub(super) use progress::TransferProgress;
 
@@ -46,6 +49,7 @@ pub(super) struct TransferResult {
     pub(super) lost: Option<ServerError>,
     /// The result of the deletions, if the plan has any.
     deletions: Option<Deletions>,
+    certificates: CertificateResults,
 }
 
 /// The numbers of users and of keys.
@@ -91,6 +95,7 @@ impl TransferResult {
             would_end_quorum,
             lost: users.lost.or(keys.lost),
             deletions: None,
+            certificates: CertificateResults::default(),
         }
     }
 
@@ -151,21 +156,33 @@ pub(super) async fn execute_plans(
         }
     }
     if source_failure.is_none() && !keys.iter().all(|copies| copies.lost.is_some()) {
+        let sizes = plans
+            .iter()
+            .flat_map(|plan| plan.keys.iter().map(|(key, _, size)| (*key, *size, plan.key_terms.get(key))));
         source_failure =
-            copy::<Keys>(cluster, source, &mut keys, batches(key_sizes(plans)), &control).await?;
+            copy::<Keys>(cluster, source, &mut keys, batches(key_sizes(sizes)), &control).await?;
     }
 
+    let mut results = Vec::from_iter(
+        plans
+            .iter()
+            .zip(users)
+            .zip(keys)
+            .map(|((plan, users), keys)| TransferResult::from_results(plan, users, keys)),
+    );
     // Without the source, a destination may lack the key that replaces a deleted one.
     if source_failure.is_none() {
+        for (plan, result) in plans.iter().zip(&mut results).filter(|(_, result)| result.lost.is_none()) {
+            result.certificates = change_certificates(cluster, source, plan, &control).await?;
+        }
         deleter.delete_keys(cluster, Phase::AfterCopies).await?;
         // Users go last, because the copies may give a key's quorum the users who replace them.
         deleter.delete_users(cluster, clusters).await?;
     }
-    let results = plans.iter().zip(users).zip(keys).map(|((plan, users), keys)| TransferResult {
-        deletions: deleter.results.remove(&plan.destination),
-        ..TransferResult::from_results(plan, users, keys)
-    });
-    Ok((results.collect(), source_failure))
+    for result in &mut results {
+        result.deletions = deleter.results.remove(&result.destination);
+    }
+    Ok((results, source_failure))
 }
 
 /// Leaves out the keys of each successor who has not reached the plan's destination, because they would go to her
@@ -182,24 +199,29 @@ fn hold_back_keys_of_successors(
     }
 }
 
-/// Copies the plans' [equal users](CopyPlan::equal_users). A failure is not reported, because the servers do not differ
-/// in these users, and the next run tries again.
-pub(super) async fn copy_equal_users(
+/// Copies the plans' [equal users](CopyPlan::equal_users) and [equal keys](CopyPlan::equal_keys). A failure is not
+/// reported, because the servers do not differ in these objects, and the next run tries again.
+pub(super) async fn copy_equal_objects(
     cluster: &mut Cluster,
     source: usize,
     plans: &[CopyPlan],
     interrupt: &Interrupt,
 ) -> Result<(), PrepareError> {
-    let destination = |plan: &CopyPlan| {
-        let wanted = plan.equal_users.keys().map(|id| (*id, OnConflict::Compare));
-        Destination {
-            planned: plan.equal_users.clone(),
-            ..Destination::new(plan.destination, wanted.collect())
-        }
-    };
-    let mut users: Vec<_> = plans.iter().map(destination).collect();
+    fn comparing<Id: Ord + Copy>(number: usize, planned: BTreeMap<Id, Planned>) -> Destination<Id> {
+        let wanted = planned.keys().map(|id| (*id, OnConflict::Compare)).collect();
+        Destination { planned, ..Destination::new(number, wanted) }
+    }
     let control = Control { after_failure: AfterFailure::GoOn, interrupt, progress: &|_| {} };
-    copy_users(cluster, source, &mut users, &control).await.map(drop)
+    let mut users =
+        Vec::from_iter(plans.iter().map(|plan| comparing(plan.destination, plan.equal_users.clone())));
+    copy_users(cluster, source, &mut users, &control).await?;
+
+    let terms =
+        |plan: &CopyPlan| plan.equal_keys.iter().map(|(key, (terms, _))| (*key, terms.clone())).collect();
+    let mut keys = Vec::from_iter(plans.iter().map(|plan| comparing(plan.destination, terms(plan))));
+    let sizes =
+        plans.iter().flat_map(|plan| &plan.equal_keys).map(|(key, (terms, size))| (*key, *size, Some(terms)));
+    copy::<Keys>(cluster, source, &mut keys, batches(key_sizes(sizes)), &control).await.map(drop)
 }
 
 /// Returns the source's failure, if that has ended the copying.
@@ -214,15 +236,14 @@ async fn copy_users(
     copy::<User>(cluster, source, users, ids.into_iter().map(|id| vec![id]).collect(), control).await
 }
 
-/// Returns the most bytes that each key takes in a request, with its terms.
-fn key_sizes(plans: &[CopyPlan]) -> BTreeMap<KeyHandle, u32> {
+/// Returns the most bytes that each key takes in a request. `keys` has each key's size and its terms, for each plan.
+fn key_sizes<'a>(
+    keys: impl Iterator<Item = (KeyHandle, u32, Option<&'a Planned>)>,
+) -> BTreeMap<KeyHandle, u32> {
     let mut sizes = BTreeMap::new();
-    for plan in plans {
-        for (handle, _, size) in &plan.keys {
-            let terms = plan.key_terms.get(handle).map_or(0, Planned::size);
-            let size = size.saturating_add(u32::try_from(terms).unwrap_or(u32::MAX));
-            sizes.entry(*handle).and_modify(|known: &mut u32| *known = size.max(*known)).or_insert(size);
-        }
+    for (handle, size, terms) in keys {
+        let size = size.saturating_add(u32::try_from(terms.map_or(0, Planned::size)).unwrap_or(u32::MAX));
+        sizes.entry(handle).and_modify(|known: &mut u32| *known = size.max(*known)).or_insert(size);
     }
     sizes
 }

@@ -82,7 +82,11 @@ pub(in crate::tools::cmu) fn copy_to_each(
         match copy(session, CopyRoute { source, destination }) {
             Ok(()) => has_copied = true,
             Err(Stop::Declined) => {}
-            Err(stop @ (Stop::Servers | Stop::Different)) => failure = Some(stop),
+            Err(stop @ (Stop::Servers | Stop::Different)) => {
+                // A destination that still differs has got the copy.
+                has_copied = has_copied || matches!(stop, Stop::Different);
+                failure = Some(stop);
+            }
             Err(stop) => return Err(stop),
         }
         if failure.is_some()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Deletions, ObjectCounts, TransferResult};
+use super::{CertificateResults, Deletions, ObjectCounts, TransferResult};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{
     CopyPlan, Deleting, Items, Name, Selection, SkipReason, Skipped, format_servers,
@@ -19,7 +19,9 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
         let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
         let counts = ObjectCounts { users: plan.users.len(), keys: plan.keys.len() };
         let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
+        let certificates = plan.copied_certificates().len();
         let items = match (!plan.has_copies(), plan.keys.is_empty()) {
+            (true, _) if certificates > 0 => "no user or key to copy".to_owned(),
             (true, _) => "nothing to copy".to_owned(),
             (false, true) => format!("{} to copy", format_counts(counts)),
             (false, false) => {
@@ -27,6 +29,9 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
             }
         };
         text.push_str(&format!("{server_name}: {items}\n"));
+        if certificates > 0 {
+            text.push_str(&format!("{server_name}: {} to copy\n", counted(certificates, "certificate")));
+        }
         for items in plan.deletions() {
             text.push_str(&format!("{server_name}: to delete: {}\n", items.text()));
         }
@@ -69,6 +74,16 @@ pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &Tra
     if let Some(Deletions { deleted, failed_users, failed_keys, .. }) = &result.deletions {
         text += &format!("{server_name}: {} deleted\n", format_counts(*deleted));
         text += &failure_lines(&format!("{server_name}: not deleted"), failed_users, failed_keys);
+    }
+
+    let CertificateResults { copied, removed, failed } = &result.certificates;
+    for (count, verb) in
+        [(*copied, "copied"), (*removed, "deleted")].into_iter().filter(|(count, _)| *count > 0)
+    {
+        text += &format!("{server_name}: {} {verb}\n", counted(count, "certificate"));
+    }
+    if let Some((label, reason)) = failed {
+        text += &format!("{server_name}: failed: Certificate \"{label}\": {reason}\n");
     }
 
     if let Some(failure) = &result.lost {
@@ -135,16 +150,24 @@ pub(in crate::tools::cmu) fn json_data(
     let users = users.map(|(name, reason)| name.row(reason));
     let keys = result.failed_keys.iter().chain(deletions().flat_map(|it| &it.failed_keys));
     let keys = keys.map(|(handle, reason)| json!({ "key_handle": handle.0, "text": reason }));
+    let certificate = result.certificates.failed.iter();
+    let certificate =
+        certificate.map(|(label, reason)| json!({ "certificate": label, "text": reason.to_string() }));
     let skipped = remaining.map(|remaining| remaining.skipped.as_slice()).unwrap_or_default();
     let mut data = json!({
         "copied_users": result.copied.users,
         "copied_keys": result.copied.keys,
         "equal": result.equal,
         "bytes": result.bytes,
-        "failed": users.chain(keys).collect::<Vec<_>>(),
+        "failed": users.chain(keys).chain(certificate).collect::<Vec<_>>(),
         "left": skipped.iter().flat_map(Skipped::rows).collect::<Vec<_>>(),
         "alike": remaining.is_some_and(CopyPlan::is_fulfilled),
     });
+    let CertificateResults { copied, removed, .. } = result.certificates;
+    if let Some(fields) = data.as_object_mut().filter(|_| (copied, removed) != (0, 0)) {
+        fields.insert("copied_certificates".to_owned(), copied.into());
+        fields.insert("deleted_certificates".to_owned(), removed.into());
+    }
     if let (Deleting::AsSource, Some(fields)) = (deleting, data.as_object_mut()) {
         let deleted = result.deletions.as_ref().map(|it| it.deleted).unwrap_or_default();
         fields.extend([

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{HeldBack, Name, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
-use protocol::direction::{Kept, Objection, Planned};
+use protocol::direction::{Kept, Objection, Planned, Restoring};
 use protocol::key::{KeyHandle, MAX_KEYS};
 use protocol::masked::OnConflict;
 use protocol::right::Right;
@@ -190,6 +190,12 @@ impl Planner<'_> {
         if let Some(present) = present
             && !self.needs_replacing(key, present)?
         {
+            // A clone of the destination may have a right of which the destination has never heard.
+            if key.last_withdrawal > present.last_withdrawal
+                && let Ok(plan) = self.evidence.plan_key(key.reference(), self.route, Restoring::Nothing)
+            {
+                self.plan.equal_keys.insert(key.handle, (plan.planned, key.size));
+            }
             return Ok(None);
         }
 

@@ -122,7 +122,7 @@ impl Planner<'_> {
         Err(obstacle.to_owned())
     }
 
-    fn needs_approvals(&self) -> bool {
+    pub(super) fn needs_approvals(&self) -> bool {
         self.destination.shows_users() && self.evidence.has_user_quorum(self.route.destination)
     }
 

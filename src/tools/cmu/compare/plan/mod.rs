@@ -4,8 +4,10 @@
 //! back nothing that was deleted or withdrawn, and takes away only what the source's cluster has deleted or withdrawn.
 //! [`protocol::direction`] decides which is which. `copies` and `deletions` add what else can stand in the way.
 
+mod certificates;
 mod copies;
 mod deletions;
+mod items;
 mod missed;
 mod successors;
 
@@ -25,7 +27,9 @@ use protocol::right::Right;
 use protocol::search::KeyRef;
 use protocol::user::UserId;
 
+pub(in crate::tools::cmu) use certificates::CertificateChange;
 pub(in crate::tools::cmu) use deletions::CAN_LOG_IN;
+pub(in crate::tools::cmu) use items::Items;
 pub(in crate::tools::cmu) use missed::{Missed, missed_by_source};
 
 /// What the operator wants a plan to do.
@@ -74,6 +78,11 @@ pub(in crate::tools::cmu) struct CopyPlan {
     pub(in crate::tools::cmu) without_users: BTreeSet<KeyHandle>,
     /// The users whom the destination has too, and whose copy only passes on their life. They are no difference.
     pub(in crate::tools::cmu) equal_users: BTreeMap<UserId, Planned>,
+    /// Likewise, the equal keys whose copy only passes on a withdrawal, which a clone of the destination may need.
+    /// Each has its terms and its size.
+    pub(in crate::tools::cmu) equal_keys: BTreeMap<KeyHandle, (Planned, u32)>,
+    /// The changes of certificates, in the order in which to make them.
+    pub(in crate::tools::cmu) certificates: Vec<CertificateChange>,
     /// The names that one side has for a deleted user, and the other side for a namesake, even after the copies.
     pub(in crate::tools::cmu) namesakes: BTreeSet<Name>,
     /// The planned users who replace a deleted namesake, each with the planned keys that she owns or shares.
@@ -167,13 +176,6 @@ impl fmt::Display for HeldBack {
     }
 }
 
-/// A list of users or a list of keys.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::tools::cmu) enum Items {
-    Users(Vec<Name>),
-    Keys(Vec<KeyHandle>),
-}
-
 /// Returns a plan for each compared server other than the source.
 pub(in crate::tools::cmu) fn plan_all(
     session: &mut Session<'_>,
@@ -233,6 +235,10 @@ fn plan(
     if has_users {
         planner.plan_user_deletions(&obsolete_keys);
     }
+    // A CU's selection is always that CU's keys.
+    if matches!(wanted.selection, Selection::Everything | Selection::Keys) && source.shows_users() {
+        planner.plan_certificates();
+    }
     planner.finish()
 }
 
@@ -272,7 +278,7 @@ impl Planner<'_> {
         self.skipped_keys.entry(reason).or_default().push(handle);
     }
 
-    fn finish(self) -> CopyPlan {
+    fn finish(mut self) -> CopyPlan {
         let users = self
             .skipped_users
             .into_iter()
@@ -281,13 +287,14 @@ impl Planner<'_> {
             .skipped_keys
             .into_iter()
             .map(|(reason, handles)| Skipped { items: Items::Keys(handles), reason });
-        CopyPlan { skipped: users.chain(keys).collect(), ..self.plan }
+        self.plan.skipped.splice(..0, users.chain(keys));
+        self.plan
     }
 }
 
 impl CopyPlan {
     pub(in crate::tools::cmu) fn is_empty(&self) -> bool {
-        !self.has_copies() && !self.has_deletions()
+        !self.has_copies() && !self.has_deletions() && self.certificates.is_empty()
     }
 
     pub(in crate::tools::cmu) fn has_copies(&self) -> bool {
@@ -298,12 +305,18 @@ impl CopyPlan {
         !self.deleted_users.is_empty() || !self.deleted_keys.is_empty()
     }
 
-    /// Returns the keys and the users to delete, in that order, and without an empty list.
+    /// Returns the keys, the users and the certificates to delete, without an empty list.
     pub(in crate::tools::cmu) fn deletions(&self) -> impl Iterator<Item = Items> {
         let keys = Items::Keys(self.deleted_keys.iter().map(|(key, _)| key.handle).collect());
-        [keys, Items::Users(self.deleted_users.keys().cloned().collect())]
-            .into_iter()
-            .filter(|items| items.len() > 0)
+        let users = Items::Users(self.deleted_users.keys().cloned().collect());
+        let removals = self.certificates.iter().filter(|change| change.is_removal());
+        let certificates = Items::Certificates(removals.map(|change| change.label.clone()).collect());
+        [keys, users, certificates].into_iter().filter(|items| items.len() > 0)
+    }
+
+    pub(in crate::tools::cmu) fn copied_certificates(&self) -> Items {
+        let copies = self.certificates.iter().filter(|change| !change.is_removal());
+        Items::Certificates(copies.map(|change| change.label.clone()).collect())
     }
 
     /// Returns what the plan does not copy because of a deletion or a withdrawal.
@@ -334,7 +347,7 @@ impl CopyPlan {
         self.difference_count() == 0
     }
 
-    /// Returns the number of users and keys in which the destination does not match the source.
+    /// Returns the number of objects in which the destination does not match the source.
     pub(in crate::tools::cmu) fn difference_count(&self) -> usize {
         let skipped = || self.skipped.iter().filter(|it| it.reason.is_difference()).map(|it| &it.items);
         let users = self.users.iter().map(|(_, name, _)| name).chain(self.deleted_users.keys());
@@ -345,11 +358,13 @@ impl CopyPlan {
             .map(|(handle, ..)| handle)
             .chain(self.deleted_keys.iter().map(|(key, _)| &key.handle));
         let keys: BTreeSet<_> = keys.chain(skipped().flat_map(Items::keys)).collect();
-        users.len().saturating_add(keys.len())
+        [users.len(), keys.len(), self.certificates.len(), skipped().flat_map(Items::certificates).count()]
+            .into_iter()
+            .sum()
     }
 
-    /// Returns the command lines of the copies, with users before the keys that depend on them. The [partial
-    /// keys](Self::has_partial_keys) have no line.
+    /// Returns the command lines of the copies, with users before the keys that depend on them. Some copies
+    /// have no line; see [`needs_sync_hsm`](Self::needs_sync_hsm).
     pub(in crate::tools::cmu) fn lines(&self) -> Vec<String> {
         let destination = self.destination;
         let users = self.users.iter().map(|(id, ..)| format!("syncUser {id} {destination}"));
@@ -357,9 +372,10 @@ impl CopyPlan {
         users.chain(whole.map(|(handle, ..)| format!("syncKey {handle} {destination}"))).collect()
     }
 
-    /// Returns whether any copy must not make its key equal to the source's. Only `syncHSM` makes such a copy.
-    pub(in crate::tools::cmu) fn has_partial_keys(&self) -> bool {
-        self.keys.iter().any(|(handle, ..)| self.is_partial(*handle))
+    /// Returns whether the plan has a copy that only `syncHSM` makes: that of a certificate, or one that must not make its
+    /// key equal to the source's.
+    pub(in crate::tools::cmu) fn needs_sync_hsm(&self) -> bool {
+        !self.certificates.is_empty() || self.keys.iter().any(|(handle, ..)| self.is_partial(*handle))
     }
 
     fn is_partial(&self, handle: KeyHandle) -> bool {
@@ -375,7 +391,7 @@ impl CopyPlan {
     pub(in crate::tools::cmu) fn row(&self) -> Value {
         let skipped: Vec<Value> = self.skipped.iter().flat_map(Skipped::rows).collect();
         let mut lines = self.lines();
-        lines.extend(self.has_partial_keys().then(|| format!("syncHSM {} keys", self.destination)));
+        lines.extend(self.needs_sync_hsm().then(|| format!("syncHSM {} keys", self.destination)));
         json!({ "server": self.destination, "lines": lines, "left": skipped })
     }
 }
@@ -389,44 +405,10 @@ impl Skipped {
             Items::Keys(handles) => {
                 handles.iter().map(|handle| json!({ "key_handle": handle.0, "text": reason })).collect()
             }
-        }
-    }
-}
-
-impl Items {
-    /// Formats the objects as, for example, `Keys 6-9,12`.
-    pub(in crate::tools::cmu) fn text(&self) -> String {
-        match self {
-            Self::Users(names) => {
-                let word = if names.len() == 1 { "User" } else { "Users" };
-                format!("{word} {}", names.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
-            }
-            Self::Keys(handles) => {
-                let word = if handles.len() == 1 { "Key" } else { "Keys" };
-                let numbers = handles.iter().filter_map(|handle| usize::try_from(handle.0).ok());
-                format!("{word} {}", super::format_ranges(numbers))
+            Items::Certificates(labels) => {
+                labels.iter().map(|label| json!({ "certificate": label, "text": reason })).collect()
             }
         }
-    }
-
-    pub(in crate::tools::cmu) fn len(&self) -> usize {
-        self.users().len().saturating_add(self.keys().len())
-    }
-
-    pub(in crate::tools::cmu) fn users(&self) -> &[Name] {
-        if let Self::Users(names) = self { names } else { &[] }
-    }
-
-    pub(in crate::tools::cmu) fn keys(&self) -> &[KeyHandle] {
-        if let Self::Keys(handles) = self { handles } else { &[] }
-    }
-
-    /// Returns the users and the keys of several lists, each once, and without an empty list.
-    pub(in crate::tools::cmu) fn merged<'a>(lists: impl Iterator<Item = &'a Self> + Clone) -> Vec<Self> {
-        let users: BTreeSet<_> = lists.clone().flat_map(Self::users).cloned().collect();
-        let keys: BTreeSet<_> = lists.flat_map(Self::keys).copied().collect();
-        let both = [Self::Users(Vec::from_iter(users)), Self::Keys(Vec::from_iter(keys))];
-        both.into_iter().filter(|items| items.len() > 0).collect()
     }
 }
 

@@ -16,7 +16,7 @@ pub(super) fn withhold_keys_of_successors(
 ) {
     let evidence = &inventories.evidence;
     let Some(source) = inventories.of(source) else { return };
-    let is_reused = |name: &&Name| evidence.remembers_deletion(&name.account(), source.number);
+    let is_reused = |name: &&Name| evidence.is_successor(&name.account(), source.number);
     let reused = BTreeSet::from_iter(source.users.keys().filter(is_reused));
     if reused.is_empty() {
         return;

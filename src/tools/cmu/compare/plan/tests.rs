@@ -31,12 +31,14 @@ fn key(handle: u32, owner: u32, value: u8) -> KeyFingerprint {
         attributes: [0; 16],
         m_value: 0,
         approved: 0,
+        last_withdrawal: 0,
         size: 300,
     }
 }
 
 fn inventory(number: usize, users: Vec<UserFingerprint>, keys: Vec<KeyFingerprint>) -> Inventory {
-    let mut inventory = Inventory::new(number, UserFingerprints { family: [0; 16], users });
+    let mut inventory =
+        Inventory::new(number, UserFingerprints { family: [0; 16], users, certificates: Default::default() });
     inventory.keys.0.push(keys);
     inventory
 }
