@@ -76,7 +76,7 @@ pub struct Runner {
 impl Runner {
     fn new(clusters: Clusters, origins: Origins) -> Self {
         Self {
-            environment: Environment { is_lasting: clusters.kind.is_lasting(), ..Environment::default() },
+            environment: Environment { lifetime: clusters.kind.lifetime, ..Environment::default() },
             clusters,
             tool: Cell::default(),
             origins,

@@ -17,7 +17,7 @@ use std::sync::{Arc, OnceLock};
 use tokio::runtime::Builder;
 
 use super::{Guard, Hazard, Runner, RunnerError, SessionArguments, SessionOptions, startup_failure};
-use crate::hsms::Site;
+use crate::hsms::{Lifetime, Site};
 use crate::tools::cmu::Unreachable;
 use crate::tools::outcome::CommandResult;
 use crate::tools::{Session, Tool, cli, cmu, kmu};
@@ -57,8 +57,8 @@ pub(crate) struct Environment {
     pub(crate) config: Option<PathBuf>,
     /// The entries of the console's configuration files, if there are any.
     pub(crate) entries: Option<Config>,
-    /// Whether the cluster may have real users and keys.
-    pub(crate) is_lasting: bool,
+    /// How long the users and keys of the clusters live.
+    pub(crate) lifetime: Lifetime,
     /// The explanation for the first session that has failed at startup. `check` and `record` report it if that failure
     /// has kept a file from running.
     pub(crate) failed_start: Arc<OnceLock<Vec<String>>>,
@@ -239,7 +239,8 @@ impl Sites {
                 session.recent_users.directives = Arc::clone(&self.environment.directives);
                 session.replication_notes.is_replication_off = self.environment.is_replication_off;
                 session.config.clone_from(&self.environment.entries);
-                session.is_lasting = self.environment.is_lasting;
+                session.is_lasting = self.environment.lifetime == Lifetime::Lasting;
+                session.outlives_run = self.environment.lifetime.outlives_run();
                 ToolSession::Cmu(Box::new(session))
             }
             Tool::Kmu => {
@@ -257,7 +258,7 @@ impl Sites {
                     cli::Session::with_settings(console, clusters, default_id, interrupt.clone(), runtime)
                         .map_err(|error| RunnerError::NoSession(error.to_string()))?;
                 session.directives = Arc::clone(&self.environment.directives);
-                session.is_lasting = self.environment.is_lasting;
+                session.outlives_run = self.environment.lifetime.outlives_run();
                 session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
                 if options.unreachable == Unreachable::GoOn {
                     session.coverage = Coverage::Reachable;

@@ -86,6 +86,11 @@ fn whether_a_copy_ends_a_right_on_member_2() {
             "7/bob",
             true,
         ),
+        (
+            "01 deleteUser bob; 4 mirror 0; 01 createUser bob; 01 share 6 bob; 2 sync 0; 01 deleteUser bob; 4 mirror 0; 2 sync 4",
+            "6/bob",
+            true,
+        ),
         // Exact copies end any right.
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 syncKey 7 0", "7/bob", true),
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 restore 0", "7/bob", true),

@@ -21,6 +21,7 @@ use protocol::compare::{
 use protocol::direction::Life;
 use protocol::key::KeyHandle;
 use protocol::right::Right;
+use protocol::search::KeyRef;
 use protocol::user::UserId;
 
 /// A CO or the appliance user (AU) gets the fingerprints of all users. A CU gets only the IDs, types and names, as from
@@ -59,8 +60,13 @@ impl Decide for PrintKeys {
         let mut keys =
             context.hsm.keys.tokens_after(after).filter(|(_, key)| sees_all || key.owner == caller);
         let mut buffer = Vec::new();
-        let key_fingerprint =
-            |(handle, key): (&KeyHandle, &Arc<Key>)| context.hsm.key_fingerprint(*handle, key, &mut buffer);
+        // The records are in the same order as the keys, so walking along them is quicker than looking each one up.
+        let mut records = context.hsm.records.existing_after(after).peekable();
+        let key_fingerprint = |(handle, key): (&KeyHandle, &Arc<Key>)| {
+            while records.next_if(|(reference, _)| reference.handle < *handle).is_some() {}
+            let record = records.next_if(|(reference, _)| reference.handle == *handle);
+            context.hsm.key_fingerprint(*handle, key, record, &mut buffer)
+        };
         // Allocate once, to avoid copying a growing list.
         let mut page = Vec::with_capacity(PAGE.min(context.hsm.keys.len()));
         page.extend(keys.by_ref().take(PAGE).map(key_fingerprint));
@@ -144,40 +150,44 @@ impl CachedFingerprints {
 }
 
 impl Hsm {
-    fn key_fingerprint(&self, handle: KeyHandle, key: &Key, buffer: &mut Vec<u8>) -> KeyFingerprint {
+    fn key_fingerprint(
+        &self,
+        handle: KeyHandle,
+        key: &Key,
+        record: Option<(KeyRef, &Record)>,
+        buffer: &mut Vec<u8>,
+    ) -> KeyFingerprint {
         let cached = *key.prints.0.get_or_init(|| CachedFingerprints::of(self, handle, key, buffer));
         // The cached fingerprints depend on the handle. A key normally has only one handle, but if this one differs,
         // they must be computed again.
         let cached =
             if cached.handle == handle { cached } else { CachedFingerprints::of(self, handle, key, buffer) };
         let owner = self.users.get(&key.owner).map_or(0, |user| user.name.as_str().len());
-        let (identity, record) = self.records.entry(handle).unzip();
-        let dots = record.map_or(0, size_of_dots);
+        let (dots, last_withdrawal) = record.map_or_default(|(_, record)| summarize_dots(record));
         let size =
             [cached.size, key.material.wrapped.0.len(), owner, dots, OVERHEAD].into_iter().sum::<usize>();
         KeyFingerprint {
             handle,
-            identity: identity.unwrap_or_default(),
+            identity: record.map_or_default(|(reference, _)| reference.identity),
             owner: key.owner,
             shared_with: key.shared_with.iter().copied().collect(),
             value: cached.value,
             attributes: cached.attributes,
             m_value: key.m_value,
             approved: key.approved,
-            last_withdrawal: record.map_or(0, last_withdrawal),
+            last_withdrawal,
             size: u32::try_from(size).unwrap_or(u32::MAX),
         }
     }
 }
 
-fn last_withdrawal(record: &Record) -> u64 {
-    record.withdrawals().map(|(_, dots)| dots.latest_stamp()).max().unwrap_or_default()
-}
-
-/// Returns the number of bytes that the dots which a copy carries take in its masked object.
-fn size_of_dots(record: &Record) -> usize {
-    let of_rights = record.withdrawals().filter_map(|entry| serialized_size(entry).ok());
-    of_rights.chain(serialized_size(&record.copies().open_by_copy())).sum()
+/// Returns the number of bytes that the dots which a copy carries take in its masked object, and the latest stamp among
+/// those of the withdrawals.
+fn summarize_dots(record: &Record) -> (usize, u64) {
+    let of_copies = serialized_size(&record.copies().open_by_copy()).unwrap_or_default();
+    record.withdrawals().fold((of_copies, 0), |(size, latest), entry @ (_, dots)| {
+        (size.saturating_add(serialized_size(entry).unwrap_or_default()), latest.max(dots.latest_stamp()))
+    })
 }
 
 /// The size of the rest of a masked object, in bytes: header, nonce, tag, handle and lengths. Names,

@@ -36,8 +36,8 @@ pub struct Session<'a> {
     pub(crate) interrupt: Interrupt,
     /// The HSMs that must be reachable to change users, quorum values or mutual TLS.
     pub coverage: Coverage,
-    /// Whether the clusters may have real users and keys.
-    pub(crate) is_lasting: bool,
+    /// Whether the users and keys outlive the run.
+    pub(crate) outlives_run: bool,
     /// Whether a `login` without `--password` takes the password from `CLOUDHSM_PIN`, if that names the same user.
     pub(crate) takes_pin: bool,
     /// Whether the HSMs are the test cluster of `hsmd exec`, and its set-up has activated them.
@@ -113,7 +113,7 @@ impl<'a> Session<'a> {
             console,
             interrupt,
             coverage: Coverage::All,
-            is_lasting: false,
+            outlives_run: false,
             takes_pin: false,
             is_activated_by_exec: false,
             variables: Vec::new(),

@@ -102,6 +102,8 @@ pub struct Session<'a> {
     pub(super) running: Option<RunningCommand>,
     /// Whether the cluster may have real users and keys.
     pub(crate) is_lasting: bool,
+    /// Whether the users and keys outlive the run, as they also do under `--dev-dir`.
+    pub(crate) outlives_run: bool,
     /// The servers' user lists, which consecutive `syncKey` commands reuse.
     pub(crate) recent_users: RecentUsers,
     /// What the operator has been told about each cluster's replication.
@@ -152,6 +154,7 @@ impl<'a> Session<'a> {
             remark: None,
             running: None,
             is_lasting: false,
+            outlives_run: false,
             recent_users: RecentUsers::default(),
             replication_notes: ReplicationNotes::default(),
             refused_logins: RefusedLogins::default(),

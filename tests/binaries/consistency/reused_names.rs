@@ -251,3 +251,40 @@ fn assert_only_she_has_her_share(family: &Family, password: &str, step: usize) {
         );
     }
 }
+
+#[test]
+fn a_late_deletion_costs_the_successor_nothing_and_names_the_repair() {
+    for has_share in [false, true] {
+        let family = Family::start();
+        let replaced = "server 0\ndeleteUser CU carol\ncreateUser CU carol crypto456";
+        family.administer(0, &format!("{CREATE}\n{replaced}")).with_code(0);
+        if has_share {
+            family.play_on(0, "CU alice crypto123", "shareKey 6 carol 1").with_code(0);
+        }
+
+        let late = family.administer(0, "server 1\ndeleteUser CU carol").with_code(has_share.into()).stdout;
+
+        if has_share {
+            family
+                .administer(0, &format!("server 1\n{}\nexit\ncompareHSM", steps(&late, "instead")))
+                .with_code(0);
+            assert_eq!(servers_with(&family, "bob,carol"), [0, 1]);
+        }
+    }
+}
+
+#[test]
+fn the_cluster_of_dev_dir_has_that_rule_and_one_that_is_thrown_away_does_not() {
+    let directory = tempfile::tempdir().unwrap();
+    let kept = directory.path().join("kept");
+    let script = format!(
+        "#! setup {CREATE}\nloginHSM CO admin password1\nserver 0\ndeleteUser CU carol\nexit\n\
+         createUser CU carol crypto456\n"
+    );
+    for (options, is_refused) in [(&["--dev-dir", utf8(&kept)][..], true), (&[], false)] {
+        let output =
+            run(console(&["--dev", "2", "--yes", "--on-refusal", "ignore"]).args(options), &script).stdout;
+        assert_eq!(output.contains(REFUSAL), is_refused, "{output}");
+        assert_eq!(output.contains("createUser success on server 0"), !is_refused, "{output}");
+    }
+}

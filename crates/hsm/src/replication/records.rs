@@ -6,6 +6,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
@@ -42,11 +43,6 @@ impl Records {
     /// Returns the record of the token key under a handle.
     pub(crate) fn of(&self, handle: KeyHandle) -> Option<&Record> {
         self.existing.get(&handle).map(|(_, record)| record.as_ref())
-    }
-
-    /// Returns the identity and the record of the token key under a handle.
-    pub(crate) fn entry(&self, handle: KeyHandle) -> Option<([u8; 16], &Record)> {
-        self.existing.get(&handle).map(|(identity, record)| (*identity, record.as_ref()))
     }
 
     pub(super) fn hash_without_tombstones(&self) -> Option<[u8; 32]> {
@@ -87,7 +83,12 @@ impl Records {
     }
 
     pub(crate) fn existing(&self) -> impl Iterator<Item = (KeyRef, &Record)> {
-        let entries = self.existing.iter();
+        self.existing_after(Bound::Unbounded)
+    }
+
+    /// Returns the token keys from a handle on, in the order of their handles.
+    pub(crate) fn existing_after(&self, after: Bound<KeyHandle>) -> impl Iterator<Item = (KeyRef, &Record)> {
+        let entries = self.existing.range((after, Bound::Unbounded));
         entries
             .map(|(handle, (identity, record))| (KeyRef { handle: *handle, identity: *identity }, &**record))
     }

@@ -110,7 +110,7 @@ impl UserOptions {
         session: &mut Session<'_>,
         mut reachable: impl Iterator<Item = usize>,
     ) -> Result<(), CliError> {
-        if !session.is_lasting {
+        if !session.outlives_run {
             return Ok(());
         }
         let account = Account::new(self.role.user_type(), &self.username);

@@ -2,6 +2,7 @@
 
 use crate::tools::cmu::arguments::rules::check_type;
 use crate::tools::cmu::arguments::{ABANDON_KEYS, USER_NAME, USER_TYPE};
+use crate::tools::cmu::compare::{Name, check_late_deletion};
 use crate::tools::cmu::fan_out::change::{AlreadyDone, Change};
 use crate::tools::cmu::prompt::RETRY_ROLL_BACK_IGNORE;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
@@ -44,6 +45,7 @@ impl Action for DeleteUser {
         let Self { type_word, name, abandons_keys } = *self;
         let user_type = UserType::parse(&type_word);
         check_type(session.console, user_type)?;
+        check_late_deletion(session, &Name::new(user_type, &name))?;
         let option = if abandons_keys { " -abandonKeys" } else { "" };
         let repeat_line = format!("deleteUser {type_word} {name}{option}");
         let verify_command = "listUsers";

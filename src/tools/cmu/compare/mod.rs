@@ -38,4 +38,4 @@ pub(super) use plan::{
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{LOOK_UP_TIMEOUT, RecentUsers, users_of_each, users_of_key};
-pub(super) use reused_names::{Reuse, obstacle_to_key};
+pub(super) use reused_names::{Reuse, check_late_deletion, obstacle_to_key};

@@ -7,15 +7,16 @@
 use std::collections::BTreeMap;
 
 use super::inventory::{Inventory, Name};
-use super::recent_users::{LOOK_UP_TIMEOUT, successors_on, users_of_key};
+use super::recent_users::{LOOK_UP_TIMEOUT, successors_on, users_of_each, users_of_key};
 use crate::tools::advice::has_same_credentials;
-use crate::tools::cmu::advice::steps::current_user;
+use crate::tools::cmu::advice::steps::{Steps, current_user};
 use crate::tools::cmu::{Session, Stop};
 use crate::tools::sdk3::format_address;
 use client::cluster::{Peers, Server, authenticated_users_uncounted, peers};
 use protocol::compare::PrintUsers;
 use protocol::direction::{Evidence, RecallPast, Route};
-use protocol::key::KeyHandle;
+use protocol::key::{KeyHandle, ListKeys};
+use protocol::user::UserType;
 
 /// A cluster in which `createUser` would be the first to reuse the name of a deleted user.
 pub(in crate::tools::cmu) struct Reuse {
@@ -28,7 +29,7 @@ pub(in crate::tools::cmu) struct Reuse {
 impl Reuse {
     /// Returns the clusters in which a new user must be created on all members or on none.
     pub(in crate::tools::cmu) fn find(session: &mut Session<'_>, name: &Name) -> Vec<Self> {
-        if !session.is_lasting || session.pinned.is_some() {
+        if !session.outlives_run || session.pinned.is_some() {
             return Vec::new();
         }
         let evidence = recall_users(session, &session.scope(), std::slice::from_ref(name));
@@ -65,6 +66,32 @@ impl Reuse {
         let hint = format!("No user was created. To bring the same user back, use server mode. {way_on}");
         Err(Stop::failed(reason).with_hint(hint))
     }
+}
+
+/// Fails if `deleteUser` in server mode would complete a deletion too late: another member already has a successor with
+/// keys. The deletion of a CU ends the shares of her name on all members, and so would end the successor's.
+pub(in crate::tools::cmu) fn check_late_deletion(session: &mut Session<'_>, name: &Name) -> Result<(), Stop> {
+    let Some(selected) = session.pinned.filter(|_| session.outlives_run && name.user_type == UserType::Cu)
+    else {
+        return Ok(());
+    };
+    let evidence = recall_users(session, &[selected], std::slice::from_ref(name));
+    let account = name.account();
+    let has_successor = |member: &usize| {
+        evidence.is_successor(&account, *member)
+            && evidence.has_predecessor(&account, Route { source: *member, destination: selected })
+    };
+    let members = Vec::from_iter(session.cluster.server_numbers().into_iter().filter(has_successor));
+    for (member, inventory) in users_of_each(session, &members) {
+        let request = ListKeys { user: inventory.users.get(name).map(|user| user.id), hash: false };
+        if session.reply_without_fault_count(member, request).is_some_and(|list| !list.keys.is_empty()) {
+            let steps = Steps::new(session).reaching(&[member], format!("syncHSM {selected} users")).text();
+            let reason =
+                format!("server {member} has a new user {name}, whose keys and shares go by the same name");
+            return Err(Stop::failed(reason).with_hint(format!("Replace the deleted user instead: {steps}")));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the reason why `syncKey` must not copy a key, if a deleted user would get it.
