@@ -117,6 +117,25 @@ impl Context<'_> {
         events
     }
 
+    /// Returns the events that give the user `id` the life of a copy. If the copy replaces a deleted namesake, this HSM
+    /// also notes that deletion.
+    pub(crate) fn life_events(
+        &self,
+        account: Account,
+        id: UserId,
+        life: Life,
+        planned: Option<&Planned>,
+    ) -> Result<Vec<Event>, Refusal> {
+        let mut events = vec![Event::LifeSet { id, life }];
+        if let Some(deletion) = planned.and_then(|planned| planned.predecessor)
+            && deletion.covers(self.hsm.lives.of(id))
+        {
+            self.plausible(deletion.stamp)?;
+            events.push(Event::DeletionNoted { account, deletion });
+        }
+        Ok(events)
+    }
+
     /// Returns the life of a user after a copy, which has the life `copied`. `present` is the same user on this HSM.
     ///
     /// The copy passes on its identity, and the later stamp. If this HSM has a later deletion, the copy is a

@@ -180,12 +180,13 @@ impl Decide for InsertUser {
         let differences = context.user_differences((id, present), copied);
         // An equal user keeps her identity for as long as she has a share that her successor must not get.
         let inheritance = context.hsm.inheritance(copied, id);
-        let new_life = (life != context.hsm.lives.of(id) && inheritance.is_none())
-            .then_some(Event::LifeSet { id, life });
+        let has_new_life = life != context.hsm.lives.of(id) && inheritance.is_none();
+        let life_events = context.life_events(account, id, life, self.planned.as_ref())?;
         match self.existing {
-            _ if differences.is_empty() => {
-                Ok(Accepted::new(InsertOutcome::Equal(id), Vec::from_iter(new_life)))
-            }
+            _ if differences.is_empty() => Ok(Accepted::new(
+                InsertOutcome::Equal(id),
+                if has_new_life { life_events } else { Vec::new() },
+            )),
             OnConflict::Compare | OnConflict::Commit => {
                 Ok(Accepted::read(InsertOutcome::Differs(id, differences)))
             }
@@ -196,8 +197,8 @@ impl Decide for InsertUser {
                     Event::PasswordChanged { id, user_type, password },
                     Event::QuorumKeySet { id, key: quorum_key },
                     Event::CredentialsStamped { id, stamps },
-                    Event::LifeSet { id, life },
                 ];
+                events.extend(life_events);
                 if let Some(inheritance) = inheritance {
                     events.extend(inheritance.events(context.hsm, id)?);
                 }

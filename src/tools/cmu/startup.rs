@@ -1,7 +1,7 @@
 //! Starts a session of the management console: connects to the servers, and prints a banner about each connection.
 
 use super::{Session, Unreachable, limited_lines, trusted_lines};
-use crate::ui::{Console, Verbosity};
+use crate::ui::{Console, Reader, Verbosity};
 use client::cluster::{Dial, OpenOutcome, Server};
 
 const CONNECTING: &str = "\
@@ -59,7 +59,7 @@ pub fn start_up(session: &mut Session<'_>, sets_e2e: bool, unreachable: Unreacha
         // number, so from now on a connection fails if it leads to another server's HSM, or to another cluster.
         session.cluster.pin_servers();
         // A nightly job that has nothing to report must write nothing to standard error.
-        if session.console.audience().is_person() {
+        if matches!(session.console.audience().reader, Reader::Person | Reader::Expect) {
             session.hint_at_clusters();
         }
     }

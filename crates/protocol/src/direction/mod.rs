@@ -83,6 +83,9 @@ pub struct Planned {
     pub last_deletion: Option<u64>,
     /// Whether the copy undoes that deletion on purpose. Otherwise the user or key is newer than the deletion.
     pub restores: bool,
+    /// For a user who replaces a deleted namesake, that namesake's deletion. The destination remembers it, for the sake
+    /// of its own clones.
+    pub predecessor: Option<Life>,
     /// The rights that the copy must not give.
     pub left_out: Vec<Right>,
     /// The withdrawals that do not hold their rights back, as closed dots.

@@ -30,7 +30,15 @@ impl Evidence {
         match (self.weightiest(route, route.destination, facts.fates(route.source)), restoring) {
             (Some(objection), Restoring::Nothing) => Err(objection),
             (objection, _) => {
-                Ok(Planned { last_deletion, restores: objection.is_some(), ..Planned::default() })
+                let deletion = self.user_deletion(account, route).ok().flatten();
+                let predecessor =
+                    deletion.map(|it| it.deletion).filter(|_| self.has_predecessor(account, route));
+                Ok(Planned {
+                    last_deletion,
+                    restores: objection.is_some(),
+                    predecessor,
+                    ..Planned::default()
+                })
             }
         }
     }
