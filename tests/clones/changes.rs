@@ -53,7 +53,7 @@ impl Contents {
                 owner: UserId(0),
                 shared_with: Vec::new(),
                 size: 0,
-                last_withdrawal: 0,
+                withdrawals: 0,
                 ..key.clone()
             };
             (key.handle, (name(&key.owner), sharers, print))

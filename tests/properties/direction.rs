@@ -91,6 +91,11 @@ fn whether_a_copy_ends_a_right_on_member_2() {
             "6/bob",
             true,
         ),
+        (
+            "01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 unshare 7 bob; 4 share 7 carol; 4 unshare 7 carol; 4 sync 0; 2 sync 4",
+            "7/bob",
+            true,
+        ),
         // Exact copies end any right.
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 syncKey 7 0", "7/bob", true),
         ("23 create 7; 01 sync 2; 23 share 7 bob; 2 restore 0", "7/bob", true),

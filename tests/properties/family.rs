@@ -10,7 +10,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hsm::{CopiedKey, Identity, LostObject, SessionId, Verdict};
 use protocol::attribute::{Attribute, SetAttribute, Value};
-use protocol::compare::PrintKeys;
 use protocol::direction::{Account, Evidence, Planned, RecallPast, Restoring, Route};
 use protocol::dots::ChangeContext;
 use protocol::key::{DeleteKey, KeyHandle, ShareKey, Sharing};
@@ -198,11 +197,6 @@ impl Family {
         self.send(route.destination, OFFICER, InsertKeys { copies })?.remove(0).map(drop)
     }
 
-    fn last_withdrawal(&mut self, member: usize, handle: KeyHandle) -> u64 {
-        let page = self.send(member, OFFICER, PrintKeys { after: None }).unwrap();
-        page.keys.iter().find(|key| key.handle == handle).unwrap().last_withdrawal
-    }
-
     fn sync(&mut self, route @ Route { source, destination }: Route, mode: &str) {
         let evidence = self.evidence();
         let restoring = if mode == "restore" { Restoring::Everything } else { Restoring::Nothing };
@@ -254,10 +248,8 @@ impl Family {
         let is_equal = of_key(source).eq(of_key(destination));
         if is_equal {
             // An equal key passes on the withdrawals that the destination has missed.
-            if self.last_withdrawal(source, handle) > self.last_withdrawal(destination, handle)
-                && let Ok(plan) = evidence.plan_key(key, route, Restoring::Nothing)
-            {
-                let _refused = self.copy_key_as(route, handle, OnConflict::Compare, Some(plan.planned));
+            if let Some(terms) = evidence.plan_history(key, route) {
+                let _refused = self.copy_key_as(route, handle, OnConflict::Compare, Some(terms));
             }
         } else if let Ok(plan) = evidence.plan_key(key, route, restoring)
             && !plan.is_needless

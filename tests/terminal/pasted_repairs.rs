@@ -93,6 +93,7 @@ impl Person {
         let marks = [
             "the newer credentials first".to_owned(),
             format!("To repair server {source}"),
+            format!("To bring server {source}"),
             format!("If server {source} missed a deletion"),
         ];
         let mut hints = hints(&self.paste(&[comparison]));
@@ -117,7 +118,7 @@ impl Person {
         hints.sort_by_key(|hint| !hint.prose.contains("put back the older credentials"));
         for Hint { prose, commands } in hints {
             match commands.as_slice() {
-                _ if prose.contains("missed a creation") => {}
+                _ if prose.contains("missed a creation") || prose.contains("Only if") => {}
                 [] if prose.contains("deleteKey") => family.delete_keys(&prose),
                 [] => {}
                 [full] if full.starts_with("compareHSM full") => return self.repair(family, full),

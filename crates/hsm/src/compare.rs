@@ -163,7 +163,7 @@ impl Hsm {
         let cached =
             if cached.handle == handle { cached } else { CachedFingerprints::of(self, handle, key, buffer) };
         let owner = self.users.get(&key.owner).map_or(0, |user| user.name.as_str().len());
-        let (dots, last_withdrawal) = record.map_or_default(|(_, record)| summarize_dots(record));
+        let (dots, withdrawals) = record.map_or_default(|(_, record)| summarize_dots(record));
         let size =
             [cached.size, key.material.wrapped.0.len(), owner, dots, OVERHEAD].into_iter().sum::<usize>();
         KeyFingerprint {
@@ -175,18 +175,21 @@ impl Hsm {
             attributes: cached.attributes,
             m_value: key.m_value,
             approved: key.approved,
-            last_withdrawal,
+            withdrawals,
             size: u32::try_from(size).unwrap_or(u32::MAX),
         }
     }
 }
 
-/// Returns the number of bytes that the dots which a copy carries take in its masked object, and the latest stamp among
-/// those of the withdrawals.
+/// Returns the number of bytes that the dots which a copy carries take in its masked object, and a digest of the
+/// withdrawals. A stamp counts microseconds, so the sum of each right's latest stamp is digest enough.
 fn summarize_dots(record: &Record) -> (usize, u64) {
     let of_copies = serialized_size(&record.copies().open_by_copy()).unwrap_or_default();
-    record.withdrawals().fold((of_copies, 0), |(size, latest), entry @ (_, dots)| {
-        (size.saturating_add(serialized_size(entry).unwrap_or_default()), latest.max(dots.latest_stamp()))
+    record.withdrawals().fold((of_copies, 0), |(size, digest), entry @ (_, dots)| {
+        (
+            size.saturating_add(serialized_size(entry).unwrap_or_default()),
+            digest.wrapping_add(dots.latest_stamp()),
+        )
     })
 }
 

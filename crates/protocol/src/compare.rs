@@ -130,9 +130,9 @@ pub struct KeyFingerprint {
     /// Two values in one number: the [marks](Self::marks) in the bits of [`MARKS`], and the number of
     /// [approved changes](Self::approved_changes) in the other bits.
     pub approved: u32,
-    /// The stamp of the latest withdrawal of one of the key's rights, or 0. Equal keys differ in it if one HSM has missed
-    /// both a grant and a withdrawal of the same right.
-    pub last_withdrawal: u64,
+    /// A digest of the withdrawals of the key's rights. Equal keys differ in it if one HSM has missed both a grant and a
+    /// withdrawal of the same right.
+    pub withdrawals: u64,
     /// The approximate size in bytes of the key's masked object, the encrypted form in which HSMs copy it.
     pub size: u32,
 }

@@ -15,6 +15,7 @@ pub(super) fn summarize_failure(command: &str, stop: &Stop, outcome: Outcome, ta
         Stop::Servers | Stop::Unchanged | Stop::Different => {
             let mut lines = server_failure_lines(command, outcome, tally);
             lines.extend_from_slice(tally.missed_members());
+            lines.extend_from_slice(tally.findings());
             if tally.has_differences() {
                 lines.insert(0, format!("{command} found differences"));
             }

@@ -29,6 +29,8 @@ pub struct Tally {
     is_repetition: bool,
     /// Whether the command has compared servers, and found that they differ.
     has_differences: bool,
+    /// What still differs, and why, for a log that has only standard error.
+    findings: Vec<String>,
     /// The servers that the command addresses, if it chooses them regardless of the console's mode.
     addressed: Option<Vec<usize>>,
     /// One line for each member of the cluster that is not a server, and so has missed the command's change.
@@ -106,6 +108,7 @@ impl Tally {
         self.failed_retries.clear();
         self.is_repetition = false;
         self.has_differences = false;
+        self.findings.clear();
         self.addressed = None;
         self.missed_members.clear();
     }
@@ -113,6 +116,14 @@ impl Tally {
     /// Records that the compared servers differ. That is a failure of its own, whether or not a server has failed too.
     pub(super) fn note_differences(&mut self) {
         self.has_differences = true;
+    }
+
+    pub(super) fn note_findings(&mut self, lines: Vec<String>) {
+        self.findings = lines;
+    }
+
+    pub(super) fn findings(&self) -> &[String] {
+        &self.findings
     }
 
     pub(super) fn has_differences(&self) -> bool {

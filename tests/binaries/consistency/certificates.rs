@@ -55,8 +55,9 @@ fn the_nightly_job_repeats_a_new_certificate_its_change_and_its_removal() {
     let family = Family::start();
     for label in ["first", "renamed"] {
         store(&family, EAST, 1, label);
-        let night = family.play(NIGHT).with_code(0).stdout;
-        assert!(night.contains("1 certificate copied"), "{night}");
+        let night = family.play(NIGHT).with_code(0);
+        assert!(night.stdout.contains("1 certificate copied"), "{}", night.stdout);
+        assert_eq!(night.stderr.contains("0 to add, 1 to replace"), label == "renamed", "{}", night.stderr);
         assert_eq!(labels(&family, WEST), [label]);
     }
 
@@ -112,7 +113,7 @@ fn what_the_clone_has_removed_or_changed_is_named_with_its_repair() {
     remove(&family, WEST, 1);
     store(&family, WEST, 2, "newer");
 
-    let night = family.play(NIGHT).with_code(4).stdout;
+    let night = family.play(NIGHT).with_code(4).stderr;
 
     for finding in
         ["\"removed\": removed on the destination", "\"older\": the destination has a newer version"]
@@ -121,6 +122,7 @@ fn what_the_clone_has_removed_or_changed_is_named_with_its_repair() {
     }
     assert_eq!(labels(&family, WEST), ["newer"]);
     family.play("server 2\nsyncHSM 0,1").with_code(0);
+    remove(&family, EAST, 1);
     store(&family, EAST, 3, "removed");
     family.play(NIGHT).with_code(0);
     assert_eq!(labels(&family, WEST), ["newer", "removed"]);
@@ -172,4 +174,26 @@ fn in_any_history_a_mirror_takes_only_what_its_source_has_removed_and_revives_no
         }
     }
     assert!(changed > 3);
+}
+
+#[test]
+fn a_source_that_has_missed_a_rotation_of_certificates_is_behind_its_cluster() {
+    let family = Family::start();
+    store(&family, EAST, 1, "old");
+    family.play(NIGHT).with_code(0);
+    let config = family.clusters[EAST].config();
+    let certificate =
+        Box::new(StoredCertificate { label: "new".to_owned(), value: vec![2], ..Default::default() });
+    send_as(&config, 1, ("alice", "crypto123"), StoreCertificate { id: CertificateId([2; 16]), certificate });
+    send_as(&config, 1, ("alice", "crypto123"), RemoveCertificate { id: CertificateId([1; 16]) });
+
+    let all = family.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
+    let log = family.play("server 0\nsyncHSM 2,3 -delete").with_code(4).stderr;
+
+    assert!(
+        !all.contains("store it again") && log.contains("in Certificates \"new\", \"old\""),
+        "{all}{log}"
+    );
+    family.play(&format!("server 0\n{}\nexit\n{NIGHT}", steps(&log, "up to date"))).with_code(0);
+    assert_eq!(labels(&family, WEST), ["new"]);
 }

@@ -2,7 +2,9 @@
 //!
 //! Servers 0 and 1 are a cluster, and servers 2 and 3 its clone. They do not replicate.
 
+use testutils::cluster::CO_PASSWORD;
 use testutils::family::Family;
+use testutils::process::{console, run};
 
 use super::direction::{servers_with, steps};
 
@@ -113,17 +115,30 @@ fn the_hint_for_a_share_with_a_user_of_the_clone_copies_that_user_first() {
 
 #[test]
 fn a_withdrawal_passes_through_a_clone_that_never_had_the_right() {
-    // Server 2 is the clone in the middle, and server 3 stands for the last one.
     let family = Family::start();
     family.play_on(0, BOB, "shareKey 7 alice 1").with_code(0);
-    family.play("server 0\nsyncHSM 3").with_code(0);
+    let last = family.clusters[0].cloned(1);
+    let _daemon = last.run();
     family.play_on(0, BOB, "shareKey 7 alice 0").with_code(0);
 
-    let quiet = family.play("server 0\nsyncHSM 2").with_code(0).stdout;
+    let quiet = family.play("server 0\nsyncHSM all").with_code(0).stdout;
     assert!(quiet.contains("nothing to copy") && !quiet.contains("CAUTION"), "{quiet}");
     let before = family.state(2);
-    family.play("server 0\nsyncHSM 2").with_code(0);
+    family.play("server 0\nsyncHSM all").with_code(0);
     assert_eq!(family.state(2), before);
 
-    family.play("server 2\nsyncHSM 3\nexit\ncompareHSM").with_code(0);
+    let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\nsyncHSM all\nexit\ncompareHSM\n");
+    run(console(&["--yes"]).args([family.clusters[1].config(), last.config()]), &lines).with_code(0);
+}
+
+#[test]
+fn no_withdrawal_is_passed_on_silently_while_a_fellow_of_the_destination_has_the_right() {
+    let family = Family::start();
+    family.play_on(0, BOB, "shareKey 7 alice 1\nshareKey 7 alice 0").with_code(0);
+    family.play_on(1, BOB, "server 1\nshareKey 7 alice 1").with_code(0);
+    let before = family.state(2);
+
+    family.play("server 0\nsyncHSM 2").with_code(0);
+
+    assert_eq!(family.state(2), before);
 }

@@ -137,10 +137,11 @@ fn a_co_copies_the_key_if_both_users_have_the_same_credentials() {
 
 #[test]
 fn a_member_that_the_configuration_lacks_may_have_the_deleted_user_too() {
-    let family = with_successors_share("crypto456");
+    let mut family = with_successors_share("crypto456");
+    let configs = [0, 2].map(|server| family.config_of(server));
     let copy = |options: &[&str], lines: &str| {
         let lines = format!("loginHSM CO admin {CO_PASSWORD}\nserver 0\n{lines}\n");
-        run(console(options).arg("--yes").args([0, 2].map(|server| family.config_of(server))), &lines)
+        run(console(options).arg("--yes").args(&configs), &lines)
     };
 
     let refused = copy(&[], "syncUser bob 1\nsyncKey 6 1").with_code(1).stdout;
@@ -149,6 +150,9 @@ fn a_member_that_the_configuration_lacks_may_have_the_deleted_user_too() {
         refused.contains("may still have a deleted user bob(CU); start the console with --all"),
         "{refused}"
     );
+    family.stop(3);
+    copy(&[], "syncKey 6 1").with_code(1);
+    family.restart(3);
     assert_eq!(servers_with(&family, "renamed"), [0, 1]);
     copy(&["--all-members"], "syncUser bob all\nsyncKey 6 all").with_code(0);
 }
@@ -287,4 +291,16 @@ fn the_cluster_of_dev_dir_has_that_rule_and_one_that_is_thrown_away_does_not() {
         assert_eq!(output.contains(REFUSAL), is_refused, "{output}");
         assert_eq!(output.contains("createUser success on server 0"), !is_refused, "{output}");
     }
+}
+
+#[test]
+fn a_clone_refuses_a_late_deletion_too_and_its_repair_passes_the_leavers_new_password() {
+    let family = with_successor("crypto456");
+    family.play("server 0\nsyncUser bob 2\nserver 3\nchangePswd CU bob leaver123").with_code(0);
+    family.play_on(1, "CU alice crypto123", "server 0\nshareKey 6 bob 1").with_code(0);
+
+    let late = family.administer(1, "server 1\ndeleteUser CU bob").with_code(1).stdout;
+
+    family.administer(1, &format!("server 1\n{}", steps(&late, "instead"))).with_code(0);
+    family.play_on(1, "CU bob crypto456", "").with_code(0);
 }

@@ -10,7 +10,7 @@ use testutils::process::{Process, console, run, wait_until};
 
 /// Returns whether a hint gives the source what it has missed in its own cluster.
 fn repairs_source(hint: &str, source: usize) -> bool {
-    ["To repair", "To give", "If"].iter().any(|start| {
+    ["To repair", "To bring", "To give", "If"].iter().any(|start| {
         hint.strip_prefix(&format!("{start} server {source}")).is_some_and(|rest| !rest.contains("creation"))
     })
 }

@@ -109,6 +109,21 @@ impl Evidence {
         Ok(plan)
     }
 
+    /// Returns the terms of a copy that only tells the destination's equal key of withdrawals that it has missed, or `None`
+    /// if there are none. A clone of the destination may still have such a right.
+    #[must_use]
+    pub fn plan_history(&self, key: KeyRef, route: Route) -> Option<Planned> {
+        let (original, present) = self.key(key, route.source).zip(self.key(key, route.destination))?;
+        let is_news = |(right, dots): (&Right, &Dots)| {
+            let known = present.rights.get(right).cloned().unwrap_or_default();
+            known.clone().joined(dots) != known
+        };
+        let planned = self.plan_key(key, route, Restoring::Nothing).ok()?.planned;
+        // If another member of the destination's cluster has the right, ending it is a change that must be confirmed.
+        let ends_nothing = planned.forwards.as_ref().is_some_and(|forwards| forwards.ended.is_empty());
+        (ends_nothing && original.rights.iter().any(is_news)).then_some(planned)
+    }
+
     /// Returns the member of the source's cluster that can prove the deletion of the destination's key, if that cluster
     /// has deleted the key.
     ///

@@ -30,9 +30,7 @@ impl Evidence {
         match (self.weightiest(route, route.destination, facts.fates(route.source)), restoring) {
             (Some(objection), Restoring::Nothing) => Err(objection),
             (objection, _) => {
-                let deletion = self.user_deletion(account, route).ok().flatten();
-                let predecessor =
-                    deletion.map(|it| it.deletion).filter(|_| self.has_predecessor(account, route));
+                let predecessor = facts.predecessor(route);
                 Ok(Planned {
                     last_deletion,
                     restores: objection.is_some(),
@@ -156,6 +154,13 @@ impl UserFacts<'_> {
         let mut deletions = self.deletions().filter(|deletion| deletion.stamp == stamp).peekable();
         stamp <= user.identity.stamp
             || (deletions.peek().is_some() && deletions.all(|it| self.precedes(it, user)))
+    }
+
+    /// Returns the deletion of the destination's user, if that user was deleted before the source's user was created.
+    fn predecessor(&self, route: Route) -> Option<Life> {
+        let (successor, present) = self.life(route.source).zip(self.life(route.destination))?;
+        let is_earlier = |it: &Life| it.identity != successor.identity && it.stamp < successor.stamp;
+        self.deletions().filter(is_earlier).find(|deletion| deletion.covers(present))
     }
 
     /// Returns what each HSM's deletions mean for the user whom the HSM `holder` has.

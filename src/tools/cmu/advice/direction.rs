@@ -119,11 +119,17 @@ pub(in crate::tools::cmu) fn catching_up(
     let held_back = || plans.iter().flat_map(CopyPlan::held_back).filter(|(_, it)| it.is_source_behind);
     let mut named_users = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.users()));
     let mut named_keys = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.keys()));
+    let mut named_labels = BTreeSet::new();
     let mut hints = Vec::new();
     for Missed { member, items, has_deletions } in missed {
         let users = items.iter().flat_map(Items::users).filter(|name| named_users.insert(*name));
         let keys = items.iter().flat_map(Items::keys).filter(|handle| named_keys.insert(*handle));
-        let items = [Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
+        let labels = items.iter().flat_map(Items::certificates).filter(|label| named_labels.insert(*label));
+        let items = [
+            Items::Users(users.cloned().collect()),
+            Items::Keys(keys.copied().collect()),
+            Items::Certificates(labels.cloned().collect()),
+        ];
         let items = Items::merged(items.iter());
         if !items.is_empty() {
             let line = format!("syncHSM {source}{}", if *has_deletions { " -delete" } else { "" });
@@ -134,11 +140,18 @@ pub(in crate::tools::cmu) fn catching_up(
     hints
 }
 
+/// Another cluster may be ahead only by a drill, which must not reach the source unless the operator decides so.
 fn ahead_hint(session: &Session<'_>, [ahead, source]: [usize; 2], items: &str, lines: Vec<String>) -> String {
-    format!(
-        "Server {ahead} is ahead of server {source} in {items}.\nTo bring server {source} up to date: {}",
-        lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(ahead, line)).text()
-    )
+    let is_fellow =
+        session.clusters().iter().any(|members| members.contains(&ahead) && members.contains(&source));
+    let purpose = match is_fellow {
+        true => format!("To bring server {source} up to date"),
+        false => format!(
+            "Only if the cluster of server {ahead} is right in all keys, bring server {source} up to date"
+        ),
+    };
+    let steps = lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(ahead, line));
+    format!("Server {ahead} is ahead of server {source} in {items}.\n{purpose}: {}", steps.text())
 }
 
 /// Returns the two repairs of users whom `witness` may have deleted, or `None` for keys.

@@ -43,6 +43,9 @@ key is also registered for quorum approvals.",
 const RUN_AGAIN: &str =
     "To pass over users who exist, and leave their secrets as they are, add --on-refusal ignore";
 
+const COMPLETE_DELETION: &str =
+    "That server still has a deleted user of this name; first delete that user in server mode";
+
 struct CreateUser(Credentials);
 
 impl Action for CreateUser {
@@ -87,6 +90,7 @@ impl Action for CreateUser {
             ..Change::new(COMMAND.name, repeat_line, verify_command)
         };
 
+        let hint_at_existing_user = if change.reuses.is_empty() { RUN_AGAIN } else { COMPLETE_DELETION };
         let user = UserRef::exactly(user_type, &name);
         let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         let result = match second_factor {
@@ -102,12 +106,9 @@ impl Action for CreateUser {
             session.result.bearing = Bearing::Nothing;
         }
         let user_exists = ServerError::Refused(Refusal::UserExists);
-        if session
-            .scope()
-            .into_iter()
-            .any(|number| session.tally.latest_failure(number) == Some(&user_exists))
-        {
-            session.result.hint_at_stop = Some(RUN_AGAIN);
+        let has_user = |number| session.tally.latest_failure(number) == Some(&user_exists);
+        if session.scope().into_iter().any(has_user) {
+            session.result.hint_at_stop = Some(hint_at_existing_user);
         }
         result
     }

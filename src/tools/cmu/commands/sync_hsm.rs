@@ -13,16 +13,18 @@ use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
-    CopyPlan, Deleting, Inventories, Labels, Missed, Name, Selection, Wanted, fetch_inventories,
-    fit_to_clusters, format_preview, missed_by_source, plan_all, warn_before_plan, warn_of_locked_cos,
-    warn_of_renumbered_users,
+    CopyPlan, Deleting, Inventories, Items, Labels, Missed, Name, Selection, SkipReason, Wanted,
+    fetch_inventories, fit_to_clusters, format_preview, missed_by_source, plan_all, warn_before_plan,
+    warn_of_locked_cos, warn_of_renumbered_users,
 };
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::dry_run::DryRun;
-use crate::tools::cmu::transfer::summary::{describe_result, format_verdict, json_data, print_plans};
+use crate::tools::cmu::transfer::summary::{
+    describe_result, findings, format_verdict, json_data, print_plans,
+};
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_objects, execute_plans};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, Permission};
@@ -392,6 +394,9 @@ impl SyncRun<'_, '_> {
                 self.source
             ));
         }
+
+        let left = findings(self.session, remaining_plans, SkipReason::is_difference, Items::brief);
+        self.session.tally.note_findings(left);
 
         let all_match = are_all_compared && !self.session.tally.has_differences();
         if all_match {

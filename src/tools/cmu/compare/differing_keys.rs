@@ -32,7 +32,7 @@ fn is_same_everywhere(all: &[&Inventory], user_ids: &[UserIds], keys: &[Option<&
         key.is_some_and(|key| {
             let is_equal = (key.value, key.attributes, key.m_value, key.approved)
                 == (first_key.value, first_key.attributes, first_key.m_value, first_key.approved)
-                && key.last_withdrawal == first_key.last_withdrawal;
+                && key.withdrawals == first_key.withdrawals;
             is_equal
                 && match user_ids {
                     UserIds::SameAsFirst => {

@@ -57,12 +57,19 @@ impl Preview<'_> {
     fn text(&self) -> String {
         let users = self.plan.users.iter().filter(|(.., on_conflict)| *on_conflict != OnConflict::Replace);
         let keys = self.plan.keys.iter().filter(|(_, on_conflict, _)| *on_conflict != OnConflict::Replace);
+        let certificates = self.plan.certificates.iter().filter(|change| !change.is_removal());
+        let (changed, new): (Vec<_>, Vec<_>) = certificates.partition(|change| change.is_present);
+        let [changed_certificates, new_certificates] = [changed, new]
+            .map(|changes| Vec::from_iter(changes.into_iter().map(|change| change.label.clone())));
         let added = [
             Items::Users(users.map(|(_, name, _)| name.clone()).collect()),
             Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
-            self.plan.copied_certificates(),
+            Items::Certificates(new_certificates),
         ];
-        let replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
+        let mut replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
+        if !changed_certificates.is_empty() {
+            replaced.push(("changes the content".to_owned(), Items::Certificates(changed_certificates)));
+        }
         let deleted: usize = self.plan.deletions().map(|items| items.len()).sum();
         let deleted = if deleted > 0 { format!(", {deleted} to delete") } else { String::new() };
         let mut text = format!(

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::inventory::{Inventory, Name};
 use super::recent_users::{LOOK_UP_TIMEOUT, successors_on, users_of_each, users_of_key};
-use crate::tools::advice::has_same_credentials;
+use crate::tools::advice::{has_newer_credentials, has_same_credentials};
 use crate::tools::cmu::advice::steps::{Steps, current_user};
 use crate::tools::cmu::{Session, Stop};
 use crate::tools::sdk3::format_address;
@@ -76,16 +76,29 @@ pub(in crate::tools::cmu) fn check_late_deletion(session: &mut Session<'_>, name
         return Ok(());
     };
     let evidence = recall_users(session, &[selected], std::slice::from_ref(name));
-    let account = name.account();
-    let has_successor = |member: &usize| {
-        evidence.is_successor(&account, *member)
-            && evidence.has_predecessor(&account, Route { source: *member, destination: selected })
+    let members =
+        Vec::from_iter(session.cluster.server_numbers().into_iter().filter(|it| evidence.has_asked(*it)));
+    let mut inventories = users_of_each(session, &members);
+    let Some(own) = inventories.remove(&selected).and_then(|it| it.details(name).cloned()) else {
+        return Ok(());
     };
-    let members = Vec::from_iter(session.cluster.server_numbers().into_iter().filter(has_successor));
-    for (member, inventory) in users_of_each(session, &members) {
+    for (member, inventory) in inventories {
+        let Some(other) = inventory.details(name) else { continue };
+        // A clone that has got the successor by `syncUser` knows of no deletion. It only has a later user of that name.
+        let is_successor = other.life.identity.stamp > own.life.stamp
+            && (!has_same_credentials(other, &own)
+                || evidence
+                    .has_predecessor(&name.account(), Route { source: member, destination: selected }));
         let request = ListKeys { user: inventory.users.get(name).map(|user| user.id), hash: false };
-        if session.reply_without_fault_count(member, request).is_some_and(|list| !list.keys.is_empty()) {
-            let steps = Steps::new(session).reaching(&[member], format!("syncHSM {selected} users")).text();
+        if is_successor
+            && session.reply_without_fault_count(member, request).is_some_and(|it| !it.keys.is_empty())
+        {
+            // `syncHSM` replaces no newer credentials within a cluster.
+            let line = match has_newer_credentials(&own, other) {
+                true => format!("syncUser {name} {selected}"),
+                false => format!("syncHSM {selected} users"),
+            };
+            let steps = Steps::new(session).reaching(&[member], line).text();
             let reason =
                 format!("server {member} has a new user {name}, whose keys and shares go by the same name");
             return Err(Stop::failed(reason).with_hint(format!("Replace the deleted user instead: {steps}")));
@@ -145,14 +158,15 @@ pub(super) fn find_obstacles(
     // Anybody may list an HSM's users, but only a login shows which of two namesakes it has.
     let lists = session.watched(async |_| authenticated_users_uncounted(&unlisted, LOOK_UP_TIMEOUT).await);
     for (dial, users) in unlisted.iter().zip(lists) {
-        let names = users.iter().flatten().map(|user| Name::new(user.user_type, &user.name));
-        for name in names.filter(|name| successors.contains(name)) {
+        let has_name =
+            |name: &Name| users.iter().flatten().any(|user| Name::new(user.user_type, &user.name) == *name);
+        for name in successors.iter().filter(|name| users.is_none() || has_name(name)) {
             let reason = format!(
                 "{} is not in the configuration, and may still have a deleted user {name}; start the console with \
                  --all-members",
                 format_address(&dial.hostname, dial.port)
             );
-            obstacles.entry(name).or_insert(reason);
+            obstacles.entry(name.clone()).or_insert(reason);
         }
     }
     obstacles

@@ -25,7 +25,7 @@ pub(super) async fn change_certificates(
     control: &Control<'_>,
 ) -> Result<CertificateResults, PrepareError> {
     let mut results = CertificateResults::default();
-    for change @ CertificateChange { id, version, label } in &plan.certificates {
+    for change @ CertificateChange { id, version, label, .. } in &plan.certificates {
         if control.interrupt.is_raised() {
             break;
         }

@@ -37,10 +37,23 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
         }
     }
 
-    // What holds for several servers is said once.
+    for line in findings(session, plans, |_| true, Items::text) {
+        text.push_str(&format!("{line}\n"));
+    }
+    session.console.print(&text);
+}
+
+/// Returns a line for each selected reason why the plans leave objects alone. What holds for several servers is said once.
+pub(in crate::tools::cmu) fn findings(
+    session: &Session<'_>,
+    plans: &[CopyPlan],
+    is_selected: fn(&SkipReason) -> bool,
+    format_items: fn(&Items) -> String,
+) -> Vec<String> {
+    let mut lines = Vec::new();
     let mut said: Vec<&Skipped> = Vec::new();
     for skipped @ Skipped { items, reason } in plans.iter().flat_map(|plan| &plan.skipped) {
-        if said.contains(&skipped) {
+        if said.contains(&skipped) || !is_selected(reason) {
             continue;
         }
         said.push(skipped);
@@ -57,9 +70,9 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
             | SkipReason::HeldBack(_)
             | SkipReason::Conflict(_) => "copied",
         };
-        text.push_str(&format!("{servers}: not {verb}: {}: {reason}\n", items.text()));
+        lines.push(format!("{servers}: not {verb}: {}: {reason}", format_items(items)));
     }
-    session.console.print(&text);
+    lines
 }
 
 fn format_counts(ObjectCounts { users, keys }: ObjectCounts) -> String {

@@ -15,6 +15,8 @@ pub(in crate::tools::cmu) struct CertificateChange {
     /// The source's version.
     pub(in crate::tools::cmu) version: CertificateVersion,
     pub(in crate::tools::cmu) label: String,
+    /// Whether the destination has a version of this certificate.
+    pub(in crate::tools::cmu) is_present: bool,
 }
 
 impl CertificateChange {
@@ -34,7 +36,9 @@ impl Planner<'_> {
                     continue;
                 }
                 (Stored(..), Some(Removed)) => {
-                    self.skip_certificate(label, SkipReason::Conflict(STORE_AGAIN.to_owned()));
+                    let is_fellow = self.evidence.are_fellows(self.route.source, self.route.destination);
+                    let reason = if is_fellow { MISSED_REMOVAL } else { STORE_AGAIN };
+                    self.skip_certificate(label, SkipReason::Conflict(reason.to_owned()));
                     continue;
                 }
                 (Stored(..), Some(newer)) if newer > version => {
@@ -55,7 +59,12 @@ impl Planner<'_> {
                 }
                 _ => {
                     let label = shown(label).into_owned();
-                    self.plan.certificates.push(CertificateChange { id: *id, version: *version, label });
+                    self.plan.certificates.push(CertificateChange {
+                        id: *id,
+                        version: *version,
+                        label,
+                        is_present: own.is_some(),
+                    });
                 }
             }
         }
@@ -73,7 +82,9 @@ impl Planner<'_> {
     }
 }
 
-const STORE_AGAIN: &str = "removed on the destination; to give it back, store it again on the source";
+const STORE_AGAIN: &str =
+    "removed on the destination; to give it back, destroy it on the source, and store it again";
+const MISSED_REMOVAL: &str = "the source has missed its removal, which it will get by replication";
 const COPY_BACK: &str = "the destination has a newer version; run syncHSM in the other direction";
 const HAS_QUORUM: &str =
     "the destination has a quorum for user management: a CU can destroy it, through PKCS #11";

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{HeldBack, Name, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
-use protocol::direction::{Kept, Objection, Planned, Restoring};
+use protocol::direction::{Kept, Objection, Planned};
 use protocol::key::{KeyHandle, MAX_KEYS};
 use protocol::masked::OnConflict;
 use protocol::right::Right;
@@ -77,8 +77,8 @@ impl Planner<'_> {
         }
         if is_successor && self.uses_surplus_key(name) {
             return Err(conflict(
-                "a deleted namesake has keys on the destination that the source lacks: use syncHSM -delete, or \
-                 syncUser, which hands over those that she owns, and ends her shares",
+                "a deleted namesake has keys on the destination that the source lacks, and can still log in there; \
+                 compareHSM with the source's number shows how to remove them, and syncUser hands them over instead",
             ));
         }
         if self.is_registered_key_taken(name, details) {
@@ -190,11 +190,10 @@ impl Planner<'_> {
         if let Some(present) = present
             && !self.needs_replacing(key, present)?
         {
-            // A clone of the destination may have a right of which the destination has never heard.
-            if key.last_withdrawal > present.last_withdrawal
-                && let Ok(plan) = self.evidence.plan_key(key.reference(), self.route, Restoring::Nothing)
+            if key.withdrawals != present.withdrawals
+                && let Some(terms) = self.evidence.plan_history(key.reference(), self.route)
             {
-                self.plan.equal_keys.insert(key.handle, (plan.planned, key.size));
+                self.plan.equal_keys.insert(key.handle, (terms, key.size));
             }
             return Ok(None);
         }

@@ -10,7 +10,7 @@ use protocol::key::KeyHandle;
 /// A member of the source's cluster that is ahead of the source.
 pub(in crate::tools::cmu) struct Missed {
     pub(in crate::tools::cmu) member: usize,
-    /// The users and keys in which the member is ahead.
+    /// The objects in which the member is ahead.
     pub(in crate::tools::cmu) items: Vec<Items>,
     /// Whether the member has deleted any of them.
     pub(in crate::tools::cmu) has_deletions: bool,
@@ -60,9 +60,12 @@ pub(in crate::tools::cmu) fn missed_by_source(
             users.chain(deleted.clone().flat_map(Items::users)).filter(|_| wanted.selection.has_users());
         let keys = back.keys.iter().map(|(handle, ..)| handle).filter(is_newer_key);
         let keys = keys.chain(deleted.clone().flat_map(Items::keys)).filter(is_wanted_key);
-        let items = Items::merged(
-            [Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())].iter(),
-        );
+        let mut items = vec![Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
+        if wanted.selection.has_certificates() {
+            let removed = deleted.clone().flat_map(Items::certificates).cloned().collect();
+            items.extend([back.copied_certificates(), Items::Certificates(removed)]);
+        }
+        let items = Items::merged(items.iter());
         let has_deletions = deleted.count() > 0;
         (!items.is_empty()).then_some(Missed { member: member.number, items, has_deletions })
     };

@@ -235,8 +235,7 @@ fn plan(
     if has_users {
         planner.plan_user_deletions(&obsolete_keys);
     }
-    // A CU's selection is always that CU's keys.
-    if matches!(wanted.selection, Selection::Everything | Selection::Keys) && source.shows_users() {
+    if wanted.selection.has_certificates() && source.shows_users() {
         planner.plan_certificates();
     }
     planner.finish()
@@ -258,6 +257,10 @@ struct Planner<'a> {
 impl Selection {
     fn has_users(&self) -> bool {
         matches!(self, Self::Everything | Self::Users)
+    }
+
+    fn has_certificates(&self) -> bool {
+        matches!(self, Self::Everything | Self::Keys)
     }
 
     fn has_keys_of(&self, owner: &Name) -> bool {

@@ -31,7 +31,7 @@ fn key(handle: u32, owner: u32, value: u8) -> KeyFingerprint {
         attributes: [0; 16],
         m_value: 0,
         approved: 0,
-        last_withdrawal: 0,
+        withdrawals: 0,
         size: 300,
     }
 }
