@@ -29,8 +29,11 @@ impl<'c, D: Director> Directed<'c, D> {
         Self { source, director, guard }
     }
 
-    fn run(&mut self, directive: &DirectiveLine) {
-        self.guard.note_input(&self.source.status());
+    fn run(&mut self, directive: &DirectiveLine, is_between_commands: bool) {
+        let status = self.source.status();
+        self.guard.note_input(&status);
+        // A person who types a directive at a command's prompt has seen how that command stands.
+        self.guard.note_open_command(!is_between_commands && !status.is_attended);
         if let Some(progress) = self.source.progress() {
             progress.note_directive(directive.place.shown());
         }
@@ -49,7 +52,7 @@ impl<D: Director> ConsoleInput for Directed<'_, D> {
                 Reply::Directive(directive) => directive,
                 reply => return reply,
             };
-            self.run(&directive);
+            self.run(&directive, is_between_commands);
             // A typed directive counts as a comment, so that the next prompt shows the session's new state.
             if is_between_commands && directive.below == Below::Unknown {
                 return Reply::Input(Input::Given(directive.text));

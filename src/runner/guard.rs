@@ -13,6 +13,9 @@ pub(crate) const ONLY_READS: &str = "check and record only read a lasting cluste
     copy, or --disposable if the cluster has nothing to lose; if the change is meant, put its commands in a file, and \
     run that with `cloudhsm_mgmt_util CONFIG -f FILE`, after a `#! tool` line if they are another tool's";
 
+const OPEN_COMMAND: &str =
+    "not run, because the command above has not succeeded yet; --on-error continue overrides that";
+
 /// The hazards of all sessions of one run. All clones of this value share them.
 #[derive(Clone, Default)]
 pub(crate) struct Guard(Arc<Mutex<State>>);
@@ -24,6 +27,8 @@ struct State {
     incidents: Vec<Incident>,
     /// The servers that have accepted the last login. The intended user is logged in there, even if the login has failed.
     logged_in_on: Vec<usize>,
+    /// Whether the latest directive has arrived at a command's prompt, and so before that command's result.
+    has_open_command: bool,
 }
 
 struct Incident {
@@ -112,6 +117,10 @@ impl Guard {
         }
     }
 
+    pub(super) fn note_open_command(&self, is_open: bool) {
+        self.state().has_open_command = is_open;
+    }
+
     /// Returns what the next line may not do.
     pub(super) fn restrictions(&self) -> Restrictions {
         let state = self.state();
@@ -141,12 +150,12 @@ impl Guard {
         let concerns =
             |it: &&Incident| step == Step::Delete || !matches!(it.hazard, Hazard::Login | Hazard::Selection);
         let state = self.state();
-        state
-            .incidents
-            .iter()
-            .filter(concerns)
-            .find(|it| state.prevents(it, step))
-            .map(|it| it.reason.clone())
+        if let Some(incident) = state.incidents.iter().filter(concerns).find(|it| state.prevents(it, step)) {
+            return Some(incident.reason.clone());
+        }
+        // The command may yet fail. If its prompt is `Retry/Ignore/Abort?`, it has failed already.
+        (state.has_open_command && decide(state.policy, Hazard::Failure, step) != Decision::Run)
+            .then(|| OPEN_COMMAND.to_owned())
     }
 
     /// Returns whether not even a read may run any more. Only a failed login has that effect.

@@ -7,17 +7,29 @@ const LACKS: &str = "#! server all lacks CU bob\n";
 const DELETE_KEY: &str = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\ndeleteKey -k 6\n";
 
 #[test]
-fn a_directive_at_a_prompt_runs_at_once_unless_an_earlier_command_has_failed() {
+fn a_deleting_directive_runs_only_once_the_command_above_has_succeeded() {
     let kept = Kept::new();
-    let change = format!("{LOGIN}changePswd CU bob -env PW\n{LACKS}y\n");
-
-    assert_logged(
-        &kept.play(&format!("getKeyInfo 99\n{change}")),
-        "bob: not run, because stdin:1 has failed",
-    );
+    for lines in [
+        format!("changePswd CU alice -env PW\n{LACKS}y\n"),
+        // These fail, and the console looks for the answer to its prompt.
+        format!("changePswd CU nobody -env PW\ny\n{LACKS}"),
+        format!("deleteUser CU alice\n{LACKS}"),
+    ] {
+        kept.write("script", &format!("{LOGIN}{lines}"));
+        for way in ["-f", "<"] {
+            assert_logged(
+                &kept.run(&format!("{CONSOLE} {way} script")).with_code(1),
+                "has not succeeded yet",
+            );
+        }
+    }
     assert!(kept.has_user("bob"));
 
-    assert_logged(&kept.play(&change).with_code(1), "doesn't exist");
+    for _ in 0..2 {
+        kept.write("script", &format!("{LOGIN}createUser CU bob -env PW\ny\n{LACKS}"));
+        kept.run(&format!("{CONSOLE} --on-refusal ignore -f script")).with_code(0);
+        assert!(!kept.has_user("bob"));
+    }
 }
 
 #[test]
