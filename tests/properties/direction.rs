@@ -342,6 +342,8 @@ fn in_one_direction_the_mirror_needs_no_other_option_and_then_has_nothing_to_do(
         for member in [2, 3] {
             assert_eq!(shown(&family, member), shown(&family, 0), "seed {seed}, member {member}: {history}");
         }
+        // A withdrawal that neither side shows is passed on only once no member of the clone has the right.
+        family.then("23 mirror 0");
         let records = |family: &Family| [2, 3].map(|member| family.members[member].hashes());
         let before = records(&family);
         assert_eq!(records(family.then("23 mirror 1")), before, "seed {seed}: {history}");

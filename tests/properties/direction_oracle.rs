@@ -221,6 +221,7 @@ impl Oracle {
                 });
             }
         }
+        self.note_predecessors(family, [source, member], before);
         let is_lost_right = |item: &&String| item.split_once('/').is_some_and(|(key, _)| has.contains(key));
         for item in had.difference(&has).filter(is_lost_right) {
             judged += 1;
@@ -249,5 +250,28 @@ impl Oracle {
             });
         }
         Ok(judged)
+    }
+
+    /// A copy that replaces a deleted user with her successor repeats that deletion on the member.
+    fn note_predecessors(&mut self, family: &Family, members @ [_, member]: [usize; 2], before: &Shown) {
+        for name in USERS.into_iter().filter(|name| family.password(member, name).is_some()) {
+            let person = person_in(before, name)
+                .filter(|earlier| family.password(member, name).as_ref() != Some(earlier));
+            let is_deletion = |change: &Change| {
+                change.takes && members.map(cluster_of).contains(&cluster_of(change.member))
+            };
+            let deletions = self.of(name, person.as_ref()).filter(|(_, change)| is_deletion(change));
+            let repeats = deletions.map(|(at, change)| change.repeats.unwrap_or(at)).max();
+            if person.is_some() && repeats.is_some() {
+                self.changes.push(Change {
+                    item: name.to_owned(),
+                    takes: true,
+                    repeats,
+                    restores: false,
+                    member,
+                    person,
+                });
+            }
+        }
     }
 }

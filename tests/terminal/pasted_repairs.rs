@@ -45,7 +45,7 @@ proptest! {
             }
         }
         let source = comparison.rsplit(' ').next().unwrap().parse().unwrap();
-        prop_assert!((0..4).any(|_| !person.repair_source(&comparison, source)), "{}", person.session.everything());
+        prop_assert!((0..4).any(|_| !person.repair_source(&family, &comparison, source)), "{}", person.session.everything());
         let before = family.state(source);
         prop_assert!((0..6).any(|_| person.repair(&family, &comparison)), "{}", person.session.everything());
         prop_assert_eq!(family.state(source), before);
@@ -89,7 +89,7 @@ impl Person {
     }
 
     /// Compares, and follows the hints that give the source what it has missed. Returns whether there was any.
-    fn repair_source(&mut self, comparison: &str, source: usize) -> bool {
+    fn repair_source(&mut self, family: &Family, comparison: &str, source: usize) -> bool {
         let marks = [
             "the newer credentials first".to_owned(),
             format!("To repair server {source}"),
@@ -98,14 +98,21 @@ impl Person {
         ];
         let mut hints = hints(&self.paste(&[comparison]));
         hints.retain(|hint| marks.iter().any(|mark| hint.prose.contains(mark)));
-        hints.first().map(|hint| self.follow_in_part(&hint.commands)).is_some()
+        let Some(hint) = hints.first() else { return false };
+        if hint.prose.contains("deleteKey") {
+            family.delete_keys(&hint.prose);
+        }
+        self.follow_in_part(&hint.commands);
+        true
     }
 
     /// Pastes a hint's lines one by one. A `syncHSM` may leave differences, which other hints repair.
     fn follow_in_part(&mut self, lines: &[String]) {
         for line in lines {
             let text = self.paste(&[line]);
-            assert!(!has_failed(&text) || text.contains(" differs from server "), "{text}");
+            let leaves_differences =
+                [" differs from server ", " is behind server "].iter().any(|it| text.contains(it));
+            assert!(!has_failed(&text) || leaves_differences, "{text}");
         }
     }
 
@@ -113,7 +120,7 @@ impl Person {
     fn repair(&mut self, family: &Family, comparison: &str) -> bool {
         let text = self.paste(&[comparison]);
         let mut hints = hints(&text);
-        let is_partial = ["-restore", "-delete"].iter().any(|option| text.contains(option));
+        let is_partial = ["-restore", "-delete", "Unlike server"].iter().any(|mark| text.contains(mark));
         // A condensed plan stands above the hints, but fails while it leaves newer credentials.
         hints.sort_by_key(|hint| !hint.prose.contains("put back the older credentials"));
         for Hint { prose, commands } in hints {

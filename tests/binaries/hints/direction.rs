@@ -301,3 +301,14 @@ fn a_second_destination_names_a_user_and_gets_a_warning() {
         assert_eq!(log.contains("only a CU owns keys"), has_warning, "{user}: {log}");
     }
 }
+
+#[test]
+fn a_source_is_repaired_although_the_user_whose_deletion_it_has_missed_has_made_a_key() {
+    let family = Family::start();
+    family.administer(0, "createUser CU carol crypto123\nserver 1\ndeleteUser CU carol").with_code(0);
+    key_tool(&family.config_of(0), "carol", "genSymKey -t 31 -s 32 -l late");
+
+    assert!(follow_hints(&family, 0, |hint| repairs_source(hint, 0)));
+
+    family.play("compareHSM").with_code(0);
+}

@@ -20,6 +20,7 @@ use crate::tools::cmu::compare::{
     CopyPlan, Inventories, Inventory, Items, Labels, Name, NewerCopy, format_servers,
 };
 use crate::ui::plural::counted;
+use protocol::direction::{Fate, Route};
 use protocol::key::KeyHandle;
 
 /// The advice if the operator has named no source. The console cannot tell which of two clusters is to survive.
@@ -83,7 +84,8 @@ impl Comparison<'_> {
     /// keys are removed.
     pub(in crate::tools::cmu) fn advice(&self, session: &Session<'_>) -> Vec<String> {
         let source = self.source;
-        let mut hints = source_repairs(session, source, self.plans, self.labels);
+        let mut hints = self.keys_of_leavers();
+        hints.extend(source_repairs(session, source, self.plans, self.labels));
         hints.extend(kept_repairs(session, source, self.plans, &[], self.labels));
         hints.extend(restoration(session, source, self.plans));
         hints.extend(self.older_credentials_hint(session));
@@ -125,6 +127,46 @@ impl Comparison<'_> {
             hints.push(KEYS_FIRST.to_owned());
         }
         hints.extend(removals);
+        hints
+    }
+
+    /// If the source has missed the deletion of a user who has made keys there since, no repair can delete that user.
+    /// This returns how to remove those keys first.
+    fn keys_of_leavers(&self) -> Vec<String> {
+        let Some(source) = self.inventories.of(self.source) else { return Vec::new() };
+        let held_back = self.plans.iter().flat_map(CopyPlan::held_back);
+        let missed = Vec::from_iter(
+            held_back.filter(|(_, it)| it.is_source_behind && it.objection.fate == Fate::Deleted),
+        );
+        let deleted_keys =
+            missed.iter().filter(|(_, it)| it.right.is_none()).flat_map(|(items, _)| items.keys());
+        let deleted_keys = BTreeSet::from_iter(deleted_keys);
+        let mut hints = Vec::new();
+        // If the user has a successor, the keys may be hers, and a copy of her is the repair.
+        let is_replaced = |name: &&Name| {
+            let Inventories { compared, evidence, .. } = self.inventories;
+            compared.iter().any(|it| {
+                evidence
+                    .has_predecessor(&name.account(), Route { source: it.number, destination: source.number })
+                    && it.users.contains_key(name)
+            })
+        };
+        for owner in BTreeSet::from_iter(
+            missed.iter().flat_map(|(items, _)| items.users()).filter(|it| !is_replaced(it)),
+        ) {
+            let owned =
+                source.keys.iter().filter(|key| source.owner(key) == Some(owner)).map(|key| key.handle);
+            let handles = Vec::from_iter(owned.filter(|handle| !deleted_keys.contains(handle)));
+            if !handles.is_empty() {
+                hints.push(format!(
+                    "To repair server {0}, the owner {1} first removes {2} with deleteKey in key_mgmt_util, with a \
+                     configuration that lists only server {0}. If that is still needed, bring {1} back with syncUser.",
+                    source.number,
+                    owner.word(),
+                    self.labels.compact(&Items::Keys(handles))
+                ));
+            }
+        }
         hints
     }
 

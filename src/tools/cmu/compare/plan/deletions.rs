@@ -113,7 +113,7 @@ impl Planner<'_> {
         let obstacle = if self.needs_approvals() {
             "the destination has a quorum for user management: use deleteUser, with approvals"
         } else if owners.contains(name) {
-            "the user owns keys that stay on the destination: listKeys shows them"
+            "the user owns keys that stay on the destination: compareHSM with the source's number shows how to remove them"
         } else if self.login == Some(name) {
             "this console is logged in to the destination as this user: log in as another CO"
         } else {
