@@ -19,7 +19,7 @@ const LOOK_AHEAD: usize = 50;
 
 /// The time limit of the search for the shortest diff. After that time, the search settles for a longer diff, which is
 /// still correct. Whether a file passes never depends on this limit.
-pub(crate) const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
+const DIFF_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// An edit of some lines, which include their line endings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -55,6 +55,11 @@ pub fn with_wildcards(expected: &str, printed: &str) -> String {
 /// Returns the changes for a text that stays as it is.
 pub(crate) fn unchanged(text: &str) -> Vec<Change> {
     Vec::from_iter((!text.is_empty()).then(|| Change::Same(text.to_owned())))
+}
+
+/// Returns the shortest diff that can be found within the time limit.
+pub(crate) fn shortest_diff(old: &[&str], new: &[&str]) -> Vec<DiffOp> {
+    capture_diff_slices_deadline(Algorithm::Myers, old, new, Instant::now().checked_add(DIFF_TIMEOUT))
 }
 
 /// Returns whether any line is added or removed.
@@ -144,13 +149,11 @@ impl Comparison {
                 ))
     }
 
-    /// Returns the shortest diff from the expected parts, `old`, to the printed text that can be found within
-    /// [`DIFF_TIMEOUT`].
+    /// Returns the changes from the expected parts, `old`, to the printed text.
     pub(crate) fn align(&mut self, old: &[Part<'_>], printed: &str) -> Vec<Change> {
         let new = printed_parts(printed, self.strictness);
-        let deadline = Instant::now().checked_add(DIFF_TIMEOUT);
         let mut changes = Vec::new();
-        for operation in capture_diff_slices_deadline(Algorithm::Myers, &keys(old), &keys(&new), deadline) {
+        for operation in shortest_diff(&keys(old), &keys(&new)) {
             let expected = old.get(operation.old_range()).unwrap_or_default();
             match operation {
                 DiffOp::Equal { .. } => {

@@ -4,10 +4,10 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use similar::{Algorithm, ChangeTag, TextDiff};
+use similar::ChangeTag;
 
 use crate::transcript::compare::part::{SHORTHAND, words};
-use crate::transcript::compare::whole::{Change, DIFF_TIMEOUT, differ};
+use crate::transcript::compare::whole::{Change, differ, shortest_diff};
 use crate::transcript::journal::Entry;
 use crate::transcript::line::begins_output;
 
@@ -67,14 +67,15 @@ struct DiffLine<'a> {
 /// Returns a unified diff, which is empty if the texts are equal. Lines that differ only in whitespace show it.
 #[must_use]
 pub fn diff(expected: &str, printed: &str, name: &str) -> String {
-    let diff =
-        TextDiff::configure().algorithm(Algorithm::Myers).timeout(DIFF_TIMEOUT).diff_lines(expected, printed);
+    let [old, new] = [expected, printed].map(|text| Vec::from_iter(text.split_inclusive('\n')));
+    let operations = shortest_diff(&old, &new);
     let change = |change: similar::Change<&str>| match change.tag() {
         ChangeTag::Equal => Change::Same(change.value().to_owned()),
         ChangeTag::Delete => Change::Removed(change.value().to_owned()),
         ChangeTag::Insert => Change::Added(change.value().to_owned()),
     };
-    unified(&diff.iter_all_changes().map(change).collect::<Vec<_>>(), None, name, str::to_owned)
+    let changes = operations.iter().flat_map(|operation| operation.iter_changes(&old, &new));
+    unified(&Vec::from_iter(changes.map(change)), None, name, str::to_owned)
 }
 
 /// Returns the unified diff of known changes, in linear time. Each line is passed through `mask`, which hides
