@@ -117,6 +117,11 @@ impl Guard {
         }
     }
 
+    /// Notes that a directive was held back. A deletion below it may rely on what it would have done.
+    pub(super) fn note_withheld(&self, place: &Place) {
+        self.state().add(Hazard::Failure, "was not run", || Ok(place.clone()));
+    }
+
     pub(super) fn note_open_command(&self, is_open: bool) {
         self.state().has_open_command = is_open;
     }

@@ -253,6 +253,7 @@ impl Piped {
         let Some(text) = directive(line) else { return };
         let shown = || Directive::redacted(line);
         if let Some(reason) = Directive::in_line(line).and_then(|it| runner.guard.restriction_on(&it)) {
+            runner.guard.note_withheld(place);
             let origin = place.shown().unwrap_or_else(|| own_tool.name().to_owned());
             ui::report(&format!("{origin}: {}: {reason}", shown()));
             return self.directives_code.set(if self.driver == Driver::Person { 0 } else { code::FAILED });

@@ -129,6 +129,8 @@ fn a_pin_in_the_place_of_a_name_is_recalled_as_the_name() {
         (&cli, "login --username alice:sesame01 --role admin"),
         (&cli, "login --role admin --username=alice:sesame01"),
         (&cli, "key generate-symmetric aes --share-crypto-users alice:sesame01"),
+        (&cli, "key generate-symmetric aes --share-crypto-users bob alice:sesame01"),
+        (&cli, "key generate-symmetric aes --share-crypto-users=alice:sesame01"),
     ] {
         let mut session = Session::start_with(arguments, &[("TERM", "xterm"), ("NO_COLOR", "1")]);
         session.wait_for(prompt);

@@ -100,8 +100,8 @@ pub(in crate::runner) static FORMS: [Form; 12] = [
             row(Action::Setup(non_empty(command)?), Needs::TestCluster, impact)
         },
     },
-    // Like `cluster`, this describes a development cluster, and does nothing on any other. The file is read only when
-    // its turn has come, and may have any command.
+    // Like `cluster`, this describes a development cluster, and is skipped on any other. The file is read only when
+    // its turn has come, and may have any command, so the directive is held back like a deletion.
     Form {
         syntax: "setup-file PATH",
         role: Role::Fixture,

@@ -19,6 +19,9 @@ const MIN_PASSWORD_LENGTH: usize = 7;
 /// come before the name.
 const LEADING_WORDS: usize = 5;
 
+/// The option that takes several names of users.
+const SHARED_USERS: &str = "--share-crypto-users";
+
 /// The result of [`visible_length`] for a word that has no password in it.
 const WHOLE_WORD: usize = usize::MAX;
 
@@ -36,7 +39,7 @@ pub(crate) fn redact(line: &str) -> String {
             text.chars().enumerate().map(|(at, character)| if at < visible { character } else { '*' }),
         );
         redacted.push_str(blanks);
-        before = Some(text);
+        before = Some(context_after(before, text));
     }
     let is_complete = line.ends_with('\n') && !line.ends_with("\\\n");
     if is_complete && may_have_password(line) && !grammar::accepts(line) {
@@ -72,7 +75,7 @@ pub(super) fn without_secrets(line: &str) -> String {
     let (mut kept, mut before): (Vec<&str>, _) = (Vec::new(), None);
     for Word { text, .. } in words(line) {
         let visible = visible_length(text, before);
-        before = Some(text);
+        before = Some(context_after(before, text));
         if visible == WHOLE_WORD && !is_password_option(text) {
             kept.push(text);
         } else if shown_of_name(text) == Some(visible) {
@@ -132,9 +135,15 @@ fn visible_length(word: &str, before: Option<&str>) -> usize {
             return length;
         }
     }
+    let own_option = word.split_once('=').map(|(option, _)| option);
     let is_name =
-        matches!(before, Some("--username" | "--share-crypto-users")) || word.starts_with("--username=");
+        [before, own_option].iter().any(|option| matches!(*option, Some("--username" | SHARED_USERS)));
     shown_of_name(word).filter(|_| is_name).unwrap_or(WHOLE_WORD)
+}
+
+/// Returns what counts as the word before the next one. That is `word`, unless it is one of a list of users.
+fn context_after<'a>(before: Option<&'a str>, word: &'a str) -> &'a str {
+    if before == Some(SHARED_USERS) && !word.contains("--") { SHARED_USERS } else { word }
 }
 
 /// Returns whether a word is meant as a password option. The parser removes quotation marks and backslashes, so they

@@ -248,3 +248,19 @@ fn an_owner_mirrors_more_deletions_than_fit_in_one_batch() {
     assert!(output.contains(&format!("0 users and {} keys deleted", count - 1)), "{output}");
     assert!(output.contains("1 key of alice(CU) is the same"), "{output}");
 }
+
+#[test]
+fn a_rotated_key_stays_until_its_replacement_can_be_copied() {
+    let family = Family::start();
+    let east = family.clusters[0].config();
+    family.administer(0, "createUser CU erin crypto123").with_code(0);
+    key_tool(&east, "alice", "genSymKey -t 31 -s 32 -l rotated -u 5\ndeleteKey -k 6").with_code(0);
+    key_tool(&east, "bob", "deleteKey -k 7").with_code(0);
+
+    let output = family.play("server 0\nsyncHSM all keys -delete").with_code(4).stdout;
+
+    assert!(output.contains("not deleted: Key 6: the deletion waits"), "{output}");
+    assert_eq!(servers_with(&family, "payments"), [2, 3]);
+    assert!(servers_with(&family, "notes").is_empty());
+    family.play(&format!("{MIRROR}\nexit\ncompareHSM")).with_code(0);
+}

@@ -304,3 +304,16 @@ fn a_clone_refuses_a_late_deletion_too_and_its_repair_passes_the_leavers_new_pas
     family.administer(1, &format!("server 1\n{}", steps(&late, "instead"))).with_code(0);
     family.play_on(1, "CU bob crypto456", "").with_code(0);
 }
+
+#[test]
+fn no_hint_calls_a_user_deleted_whom_only_another_cluster_has_deleted() {
+    let family = Family::start();
+    family.play(CREATE).with_code(0);
+    family.administer(1, "deleteUser CU carol").with_code(0);
+
+    let log = family
+        .play_with(&["--on-error", "stop"], &format!("loginHSM CO admin {CO_PASSWORD}\n{CREATE}\n"))
+        .stderr;
+
+    assert!(log.contains("--on-refusal ignore") && !log.contains("deletion"), "{log}");
+}

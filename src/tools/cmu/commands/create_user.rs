@@ -44,7 +44,7 @@ const RUN_AGAIN: &str =
     "To pass over users who exist, and leave their secrets as they are, add --on-refusal ignore";
 
 const COMPLETE_DELETION: &str =
-    "That server still has a deleted user of this name; first delete that user in server mode";
+    "A server has missed its own cluster's deletion of this user; compareHSM shows which";
 
 struct CreateUser(Credentials);
 
@@ -90,7 +90,7 @@ impl Action for CreateUser {
             ..Change::new(COMMAND.name, repeat_line, verify_command)
         };
 
-        let hint_at_existing_user = if change.reuses.is_empty() { RUN_AGAIN } else { COMPLETE_DELETION };
+        let reusing_servers = Vec::from_iter(change.reuses.iter().flat_map(|reuse| reuse.members.clone()));
         let user = UserRef::exactly(user_type, &name);
         let digest_request = GetDigest { purpose: Purpose::CreateUser, user_type, name };
         let result = match second_factor {
@@ -107,8 +107,10 @@ impl Action for CreateUser {
         }
         let user_exists = ServerError::Refused(Refusal::UserExists);
         let has_user = |number| session.tally.latest_failure(number) == Some(&user_exists);
-        if session.scope().into_iter().any(has_user) {
-            session.result.hint_at_stop = Some(hint_at_existing_user);
+        if reusing_servers.into_iter().any(has_user) {
+            session.result.hint_at_stop = Some(COMPLETE_DELETION);
+        } else if session.scope().into_iter().any(has_user) {
+            session.result.hint_at_stop = Some(RUN_AGAIN);
         }
         result
     }

@@ -27,7 +27,7 @@ differs, the command prompts before replacing it. If one of the key's users has 
 of the destination's cluster must be listed and logged in, and none may still have the deleted user.
 
 The destination can also be a list, such as 3-5 or 3,4, or all. The other HSMs of a destination's cluster get the key
-only later, by replication. The exit code is 4 if only some destinations get the key, or if one keeps a part of its own
+only later, by replication. The exit code is 4 if the copy fails for only some destinations, or if one keeps a part of its own
 version, such as a trust that only a CO can withdraw.
 
 You must be logged in on both servers. A CO can copy any key; a CU only their own.",

@@ -22,7 +22,7 @@ use protocol::user::UserType;
 pub(in crate::tools::cmu) struct Reuse {
     name: Name,
     /// The members that the configuration lists.
-    members: Vec<usize>,
+    pub(in crate::tools::cmu) members: Vec<usize>,
     has_unlisted_members: bool,
 }
 
@@ -85,10 +85,10 @@ pub(in crate::tools::cmu) fn check_late_deletion(session: &mut Session<'_>, name
     for (member, inventory) in inventories {
         let Some(other) = inventory.details(name) else { continue };
         // A clone that has got the successor by `syncUser` knows of no deletion. It only has a later user of that name.
-        let is_successor = other.life.identity.stamp > own.life.stamp
-            && (!has_same_credentials(other, &own)
-                || evidence
-                    .has_predecessor(&name.account(), Route { source: member, destination: selected }));
+        let is_certain =
+            evidence.has_predecessor(&name.account(), Route { source: member, destination: selected });
+        let is_successor =
+            other.life.identity.stamp > own.life.stamp && (is_certain || !has_same_credentials(other, &own));
         let request = ListKeys { user: inventory.users.get(name).map(|user| user.id), hash: false };
         if is_successor
             && session.reply_without_fault_count(member, request).is_some_and(|it| !it.keys.is_empty())
@@ -99,9 +99,17 @@ pub(in crate::tools::cmu) fn check_late_deletion(session: &mut Session<'_>, name
                 false => format!("syncHSM {selected} users"),
             };
             let steps = Steps::new(session).reaching(&[member], line).text();
+            let deletion = format!("deleteUser {} {}", name.user_type, name.word());
+            let hint = match is_certain {
+                true => format!("Replace the deleted user instead: {steps}"),
+                false => format!(
+                    "If both are one user, delete her outside server mode, with {deletion}. If this server's user was \
+                     deleted elsewhere, replace her instead: {steps}"
+                ),
+            };
             let reason =
-                format!("server {member} has a new user {name}, whose keys and shares go by the same name");
-            return Err(Stop::failed(reason).with_hint(format!("Replace the deleted user instead: {steps}")));
+                format!("server {member} has a later user {name}, whose keys and shares go by the same name");
+            return Err(Stop::failed(reason).with_hint(hint));
         }
     }
     Ok(())

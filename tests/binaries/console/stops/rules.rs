@@ -23,6 +23,8 @@ fn a_deleting_directive_runs_only_once_the_command_above_has_succeeded() {
             );
         }
     }
+    kept.write("prepare", "listUsers\n");
+    kept.play(&format!("{LOGIN}changePswd CU alice -env PW\n#! setup-file prepare\ny\n{LACKS}")).with_code(1);
     assert!(kept.has_user("bob"));
 
     for _ in 0..2 {

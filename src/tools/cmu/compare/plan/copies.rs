@@ -78,7 +78,7 @@ impl Planner<'_> {
         if is_successor && self.uses_surplus_key(name) {
             return Err(conflict(
                 "a deleted namesake has keys on the destination that the source lacks, and can still log in there; \
-                 compareHSM with the source's number shows how to remove them, and syncUser hands them over instead",
+                 syncUser hands over those that she owns, and ends her shares of the others",
             ));
         }
         if self.is_registered_key_taken(name, details) {

@@ -141,6 +141,43 @@ impl Planner<'_> {
 /// The end of the reason why a user is not deleted.
 pub(in crate::tools::cmu) const CAN_LOG_IN: &str = "; such a user can still log in";
 
+/// Postpones the deletion of an owner's keys while one of her new keys cannot be copied to that cluster. The new key may
+/// be the replacement of a deleted one, and the cluster must not be left with neither.
+pub(super) fn await_new_keys(inventories: &Inventories, source: usize, plans: &mut [CopyPlan]) {
+    let Some(from) = inventories.of(source) else { return };
+    let mut waiting = BTreeSet::new();
+    for plan in plans.iter() {
+        let conflicts = plan.skipped.iter().filter(|it| matches!(it.reason, SkipReason::Conflict(_)));
+        let is_new = |handle: &&KeyHandle| {
+            inventories.of(plan.destination).is_some_and(|to| to.keys.get(**handle).is_none())
+        };
+        let new_keys = conflicts.flat_map(|it| it.items.keys()).filter(is_new);
+        waiting.extend(
+            new_keys.filter_map(|handle| Some((plan.destination, from.owner(from.keys.get(*handle)?)?))),
+        );
+    }
+
+    for plan in plans.iter_mut().filter(|plan| !inventories.evidence.are_fellows(source, plan.destination)) {
+        let Some(to) = inventories.of(plan.destination) else { continue };
+        // Deletions replicate, so a copy that another member lacks counts too.
+        let is_waiting = |owner: &Name| {
+            waiting
+                .iter()
+                .any(|(member, name)| *name == owner && inventories.evidence.are_fellows(*member, to.number))
+        };
+        let postponed = plan.deleted_keys.extract_if(.., |(key, _)| {
+            !plan.deleted_first.contains(&key.handle)
+                && to.keys.get(key.handle).and_then(|key| to.owner(key)).is_some_and(is_waiting)
+        });
+        let handles = Vec::from_iter(postponed.map(|(key, _)| key.handle));
+        if !handles.is_empty() {
+            let reason =
+                SkipReason::NotDeleted("the deletion waits until the owner's new keys are copied".to_owned());
+            plan.skipped.push(Skipped { items: Items::Keys(handles), reason });
+        }
+    }
+}
+
 /// Takes a user's deletion out of the plans for another cluster unless it reaches all members of that cluster. Users do
 /// not replicate, so the cluster's members would otherwise differ. In the source's own cluster they differ already.
 pub(super) fn keep_clusters_whole(

@@ -202,6 +202,7 @@ pub(in crate::tools::cmu) fn fit_to_clusters(
     plans: &mut [CopyPlan],
 ) {
     successors::withhold_keys_of_successors(session, inventories, source, plans);
+    deletions::await_new_keys(inventories, source, plans);
     deletions::keep_clusters_whole(session, inventories, source, plans);
 }
 
