@@ -59,10 +59,6 @@ pub(crate) struct Log {
     /// The error that ends the run: a directive has failed, or a command was not allowed to write a file to standard
     /// output.
     pub(super) error: Option<Finding>,
-    /// The message of a failed directive, for [`Player::error`](super::Player::error).
-    pub(super) shared_error: Rc<RefCell<Option<String>>>,
-    /// The whole session as a terminal would show it.
-    pub(super) session: Rc<RefCell<String>>,
     /// Whether a transcript's banner, or the failure of a tool at startup, is compared.
     pub(super) checks_startup: bool,
     /// Whether a setup command has run.
@@ -169,9 +165,7 @@ impl Journal {
 
     /// Adds output.
     pub fn print(&self, text: &str) {
-        let mut log = self.log();
-        log.printed.push_str(text);
-        log.session.borrow_mut().push_str(text);
+        self.log().printed.push_str(text);
     }
 
     /// Returns the end of the pending output.
@@ -382,9 +376,8 @@ impl Log {
     }
 
     fn fail_directive(&mut self, number: usize, line: &str, reason: String) {
-        let finding = FindingKind::Directive { directive: redacted(line.trim_start()), reason }.at(number);
-        self.shared_error.replace(Some(finding.clone().message()));
-        self.error = Some(finding);
+        let directive = redacted(line.trim_start());
+        self.error = Some(FindingKind::Directive { directive, reason }.at(number));
     }
 
     /// Records a line that an update keeps as it is. Unless the line is blank, any pending output is closed first, as
@@ -393,7 +386,6 @@ impl Log {
         if !line.trim().is_empty() {
             self.close(String::new(), 0);
         }
-        self.session.borrow_mut().extend([line, "\n"]);
         self.entries.push(Entry::Kept(format!("{line}\n")));
     }
 

@@ -239,7 +239,6 @@ impl<S: Stage> Player<S> {
         let tool = tool_of(prompt.trim_end());
         let Some(input) = self.read_input(prompt, LineKind::Command(tool)) else {
             self.exhausted_at = Some(self.journal.mark());
-            self.text().borrow_mut().extend([prompt, "^D\n"]);
             return Input::Ended;
         };
 

@@ -11,9 +11,7 @@
 mod input;
 mod lookalikes;
 
-use std::cell::RefCell;
 use std::ops::Range;
-use std::rc::Rc;
 
 use protocol::Secret;
 
@@ -134,18 +132,6 @@ impl<S: Stage> Player<S> {
     #[must_use]
     pub fn journal(&self) -> Journal {
         self.journal.clone()
-    }
-
-    /// Returns the session so far, which can be read while a session has the player.
-    #[must_use]
-    pub fn text(&self) -> Rc<RefCell<String>> {
-        Rc::clone(&self.journal.log().session)
-    }
-
-    /// Returns the error of the first directive that failed, shared as [`text`](Self::text) is.
-    #[must_use]
-    pub fn error(&self) -> Rc<RefCell<Option<String>>> {
-        Rc::clone(&self.journal.log().shared_error)
     }
 
     /// Consumes the comments and blank lines before a session, and runs the directives among them.
