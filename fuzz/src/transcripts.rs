@@ -37,11 +37,11 @@ pub(crate) fn play(transcript: &str) {
     loop {
         // Each command uses up a line, so the session ends. The other prompts need not use up a line: the player
         // cancels a prompt that the transcript does not answer.
-        let lines_left = player.borrow().rest().len();
+        let lines_left = player.borrow().lines_left();
         if has_ended(player.ask("aws-cloudhsm>", InputKind::BARE_COMMAND), transcript) {
             return;
         }
-        assert!(player.borrow().rest().len() < lines_left, "a command has used up no line of the transcript");
+        assert!(player.borrow().lines_left() < lines_left, "a command has used up no line of the transcript");
 
         for prompt in ["Do you want to continue(y/n)?", "Enter password: "] {
             if has_ended(player.ask(prompt, InputKind::Text), transcript) {

@@ -74,7 +74,7 @@ fn run_turns<S: Stage>(
         }
         player.borrow_mut().read_comments();
         player.borrow_mut().evaluation.check_directives(&journal)?;
-        let has_lines = !player.borrow().rest().is_empty();
+        let has_lines = player.borrow().lines_left() > 0;
         if has_lines && !journal.log().has_stopped {
             session(turn, turns.get(index + 1))?;
         }

@@ -36,8 +36,6 @@ use lookalikes::Lookalikes;
 pub struct Player<S> {
     /// One entry for each line of the file, including comments and output.
     parsed_lines: Vec<ParsedLine>,
-    /// The text of each parsed line, for [`rest`](Self::rest).
-    lines: Vec<String>,
     pub(crate) form: Form,
     pub(crate) played_as: PlayedAs,
     /// The index of the first line that has not been consumed.
@@ -109,7 +107,6 @@ impl<S: Stage> Player<S> {
         stage: S,
     ) -> Self {
         Self {
-            lines: parsed_lines.iter().map(|parsed| parsed.text.clone()).collect(),
             form,
             played_as: PlayedAs::Program,
             next: 0,
@@ -138,17 +135,17 @@ impl<S: Stage> Player<S> {
     pub fn read_comments(&mut self) {
         self.journal.log().current = None;
         while self.next < self.end && self.kind(self.next).is_blank_comment_or_directive() {
-            let Some(line) = self.lines.get(self.next) else { break };
+            let Some(parsed) = self.parsed_lines.get(self.next) else { break };
             self.next += 1;
-            self.journal.comment(self.next, line, &mut self.stage);
+            self.journal.comment(self.next, &parsed.text, &mut self.stage);
         }
         self.journal.log().begin_session();
     }
 
-    /// Returns the lines of the current session that have not been played.
+    /// Returns how many lines of the current turn have not been played.
     #[must_use]
-    pub fn rest(&self) -> &[String] {
-        self.lines.get(self.next..self.end).unwrap_or_default()
+    pub fn lines_left(&self) -> usize {
+        self.remaining_lines().len()
     }
 
     pub(crate) fn remaining_lines(&self) -> &[ParsedLine] {
@@ -190,12 +187,16 @@ impl<S: Stage> Player<S> {
 
     /// Returns whether the session was waiting for a command when the turn's lines ran out, and so could go on.
     pub(super) fn is_waiting(&self) -> bool {
-        self.exhausted_at.is_some() && !self.rest().iter().any(|line| is_goodbye(line))
+        self.exhausted_at.is_some() && self.lines_before_goodbye().is_none()
     }
 
     /// Returns whether the file is a page that does not show the goodbye in this turn.
     pub(super) fn omits_goodbye(&self) -> bool {
-        self.form.may_omit_banner() && !self.rest().iter().any(|line| is_goodbye(line))
+        self.form.may_omit_banner() && self.lines_before_goodbye().is_none()
+    }
+
+    fn lines_before_goodbye(&self) -> Option<usize> {
+        self.remaining_lines().iter().position(|parsed| is_goodbye(&parsed.text))
     }
 
     /// Returns whether the pause or an error, such as a failed directive, has ended the run.
@@ -206,7 +207,7 @@ impl<S: Stage> Player<S> {
     /// Consumes the rest of a turn. In a transcript, text below the goodbye is the author's, so it is kept and not
     /// compared.
     pub(super) fn finish_turn(&mut self) {
-        let goodbye = self.rest().iter().position(|line| is_goodbye(line));
+        let goodbye = self.lines_before_goodbye();
         if let Some(mark) = self.exhausted_at.take()
             && goodbye.is_none()
         {
@@ -399,8 +400,7 @@ impl<S: Stage> Player<S> {
     /// Turns an answer that `#! run` gives into a blank line. A line of input would split the expected output around it
     /// in two, whereas a blank line does not.
     fn erase(&mut self, at: usize) {
-        if let (Some(line), Some(parsed)) = (self.lines.get_mut(at), self.parsed_lines.get_mut(at)) {
-            line.clear();
+        if let Some(parsed) = self.parsed_lines.get_mut(at) {
             parsed.text.clear();
             parsed.kind = LineKind::Blank;
         }
@@ -416,7 +416,7 @@ impl<S: Stage> Player<S> {
     }
 
     fn line_at(&self, at: usize) -> &str {
-        self.lines.get(at).map_or("", String::as_str)
+        self.parsed_lines.get(at).map_or("", |parsed| &parsed.text)
     }
 
     fn kind(&self, at: usize) -> LineKind {
