@@ -255,7 +255,7 @@ impl Sites {
                 let (mut clusters, default_id) = self.cli_clusters(site);
                 clusters.iter_mut().for_each(|(_, settings)| settings.limits = options.limits);
                 let mut session =
-                    cli::Session::with_settings(console, clusters, default_id, interrupt.clone(), runtime)
+                    cli::Session::new(console, clusters, default_id, interrupt.clone(), runtime)
                         .map_err(|error| RunnerError::NoSession(error.to_string()))?;
                 session.directives = Arc::clone(&self.environment.directives);
                 session.outlives_run = self.environment.lifetime.outlives_run();

@@ -14,21 +14,11 @@ use crate::tools::advice::start_advice_after;
 use crate::tools::outcome::CommandResult;
 use crate::ui::waiting::watched;
 use crate::ui::{Console, Message};
-use client::cluster::{Dial, LoggedInUser, Permit};
+use client::cluster::{LoggedInUser, Permit};
 use client::interrupt::Interrupt;
 use client::{Client, Connection, Coverage, Error, Settings};
 use protocol::user::UserType;
 use protocol::{Operation, Refusal};
-
-/// A cluster of the configuration.
-pub struct ClusterConfig {
-    /// The ID by which `--cluster-id` selects the cluster.
-    pub id: Option<String>,
-    /// The addresses of its HSMs.
-    pub dials: Vec<Dial>,
-    /// Whether a token key must be on two HSMs before it is used.
-    pub needs_two_copies: bool,
-}
 
 /// A session, whose commands apply to the selected cluster.
 pub struct Session<'a> {
@@ -71,32 +61,13 @@ struct ClusterEntry {
 pub(crate) type Account = LoggedInUser;
 
 impl<'a> Session<'a> {
-    /// Returns a session without connections. `default_id` is the cluster for commands that name none.
-    ///
-    /// # Errors
-    ///
-    /// Fails if there is no cluster, or none with that ID.
-    pub fn new(
-        console: &'a mut dyn Console,
-        configs: Vec<ClusterConfig>,
-        default_id: Option<String>,
-        interrupt: Interrupt,
-        runtime: Rc<Runtime>,
-    ) -> Result<Self, CliError> {
-        let clusters = configs.into_iter().map(|ClusterConfig { id, dials, needs_two_copies }| {
-            let mut settings = Settings::new(dials);
-            settings.copies = if needs_two_copies { 2 } else { 1 };
-            (id, settings)
-        });
-        Self::with_settings(console, clusters.collect(), default_id, interrupt, runtime)
-    }
-
-    /// Works like [`new`](Self::new), with the ID and all settings of each cluster.
+    /// Returns a session without connections, given the ID and the settings of each cluster. `default_id` is the
+    /// cluster for commands that name none.
     ///
     /// # Errors
     ///
     /// Fails if there is no cluster, or none with the ID `default_id`.
-    pub fn with_settings(
+    pub fn new(
         console: &'a mut dyn Console,
         clusters: Vec<(Option<String>, Settings)>,
         default_id: Option<String>,
