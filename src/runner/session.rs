@@ -190,12 +190,6 @@ impl Runner {
         self.sites().dials(tool, site)
     }
 
-    /// Returns the clusters for a session of `cloudhsm-cli`, with their ids.
-    #[must_use]
-    pub fn clusters(&self) -> Vec<(Option<String>, Settings)> {
-        self.sites().clusters()
-    }
-
     fn sites(&self) -> Sites {
         Sites {
             original: self.clusters.dials.clone(),
