@@ -5,18 +5,15 @@
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use clap::Args;
 
 use super::origins::{NextRun, Origins};
 use super::setup::FileState;
 use super::{Action, Runner, RunnerError, Setup};
-use crate::hsms::dev::TypeArguments;
 use crate::hsms::{ClusterPlan, Clusters, Lifetime, Storage};
 use crate::ui;
 use client::cluster::Dial;
-use hsmd::engine::Violations;
 use hsmd::faults::FaultSpec;
 
 // No doc comment: clap would make it the description of the program.
@@ -131,19 +128,6 @@ impl Runner {
         }
         runner.clone_and_inject(preparation)?;
         Ok(runner)
-    }
-
-    /// Starts a cluster for child processes, as [`Storage::ForPrograms`] describes it.
-    ///
-    /// # Errors
-    ///
-    /// If it does not start.
-    pub fn for_programs(
-        kind: TypeArguments,
-        nodes: u32,
-        violations: Arc<Violations>,
-    ) -> Result<Self, RunnerError> {
-        Self::run(ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(violations) }, None)
     }
 
     /// Returns a runner for HSMs that are already running, and are not a test cluster.

@@ -9,8 +9,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use super::ProofError;
-use crate::hsms::dev::TypeArguments;
-use crate::runner::Runner;
+use crate::hsms::{ClusterPlan, Storage};
+use crate::runner::{Preparation, Runner};
 use crate::translate::line::quoted;
 use crate::translate::state::Origin;
 use crate::translate::users::User;
@@ -56,7 +56,9 @@ fn activates_cluster(translation: &Translation) -> bool {
 
 impl PreparedCluster {
     pub(super) fn new(translation: &Translation, options: &Options) -> Result<Self, ProofError> {
-        let runner = Runner::for_programs(TypeArguments::default(), options.nodes, Arc::default())?;
+        let storage = Storage::ForPrograms(Arc::default());
+        let plan = ClusterPlan { nodes: Some(options.nodes), storage, ..ClusterPlan::default() };
+        let runner = Runner::start(plan, &Preparation::default())?;
         let setup = setup(translation, options);
         setup.iter().try_for_each(|setup| runner.set_up(setup))?;
         let mut prepared = Self { runner, values: BTreeMap::new(), passwords: Vec::new() };
