@@ -3,11 +3,11 @@
 
 use std::ops::ControlFlow;
 
-use super::stop::{Decision, Hazard, OnError, Policy};
+use super::stop::{OnError, Policy};
 use super::{Guard, SessionStatus};
 use crate::tools::advice::tilde_hint;
 use crate::tools::outcome::{CommandResult, Outcome};
-use crate::tools::{Bearing, Intent, Session, Step, Tool, redact_for_any_tool};
+use crate::tools::{Bearing, Intent, Session, Tool, redact_for_any_tool};
 use crate::ui::{Console, Event, Input, Progress, StandardInput, redact_every_word};
 
 /// How [`run_commands`] has ended.
@@ -72,7 +72,7 @@ pub(crate) fn run_commands(
         let flow = observe(result);
         let Some(command_status) = SessionStatus::after(outcome) else { break EndCause::Quit };
         status = status.max(command_status);
-        if outcome.is_failure() && guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop {
+        if outcome.is_failure() && guard.policy().stops_at_failure() {
             note_progress(console, Progress::stop_at_command);
             if let Some(hint) = hint_at_stop {
                 console.hint(hint);

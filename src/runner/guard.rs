@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::stop::{Decision, Hazard, OnError, Policy, decide};
+use super::stop::{Hazard, OnError, Policy, prevents};
 use super::{Directive, Impact};
 use crate::tools::outcome::{CommandResult, ErrorKind};
 use crate::tools::{Bearing, Restriction, Restrictions, Step};
@@ -64,11 +64,6 @@ impl Guard {
 
     pub(crate) fn policy(&self) -> Policy {
         self.state().policy
-    }
-
-    /// Returns what happens to a step if this hazard stands above it.
-    pub(crate) fn foresee(&self, hazard: Hazard, step: Step) -> Decision {
-        decide(self.policy(), hazard, step)
     }
 
     /// Notes the result of a command. `place` returns the line's place, or else the text of the typed line.
@@ -159,7 +154,7 @@ impl Guard {
             return Some(incident.reason.clone());
         }
         // The command may yet fail. If its prompt is `Retry/Ignore/Abort?`, it has failed already.
-        (state.has_open_command && decide(state.policy, Hazard::Failure, step) != Decision::Run)
+        (state.has_open_command && prevents(state.policy, Hazard::Failure, step))
             .then(|| OPEN_COMMAND.to_owned())
     }
 
@@ -178,7 +173,7 @@ impl State {
     /// Adds an incident, unless the policy tolerates the hazard, or there is one of its kind. `what` says what has
     /// happened to the line. `place` returns the line's place, or else the text of the typed line.
     fn add(&mut self, hazard: Hazard, what: &str, place: impl FnOnce() -> Result<Place, String>) {
-        if decide(self.policy, hazard, Step::Delete) == Decision::Run || self.has(hazard) {
+        if !prevents(self.policy, hazard, Step::Delete) || self.has(hazard) {
             return;
         }
         let reason = match place() {
@@ -201,9 +196,7 @@ impl State {
     }
 
     fn prevents(&self, incident: &Incident, step: Step) -> bool {
-        [incident.policy, self.policy]
-            .iter()
-            .any(|policy| decide(*policy, incident.hazard, step) != Decision::Run)
+        prevents(incident.policy, incident.hazard, step) || prevents(self.policy, incident.hazard, step)
     }
 }
 
@@ -211,7 +204,7 @@ impl Hazard {
     /// Returns what a refusal says about the line.
     fn describe(self) -> &'static str {
         match self {
-            Self::LastCommand | Self::Failure | Self::Demand => "has failed",
+            Self::Failure | Self::Demand => "has failed",
             Self::Login => "has failed to log in",
             Self::Selection => "has failed to choose the servers",
             Self::LeftOut => "was not run",

@@ -53,7 +53,7 @@ pub use setup::Setup;
 pub use start::Preparation;
 pub(crate) use status::{SessionStatus, code};
 pub use stop::OnError;
-pub(crate) use stop::{Decision, Hazard, Policy};
+pub(crate) use stop::{Hazard, Policy};
 
 /// Starts the sessions of a program or a file, and runs the directives between and within them.
 pub struct Runner {

@@ -11,12 +11,12 @@ use std::sync::atomic::Ordering;
 
 use super::commands::Finished;
 use super::{
-    Action, Decision, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Needs, Runner,
+    Action, Directed, Directive, DirectiveError, Director, EndCause, Hazard, Impact, Needs, Runner,
     RunnerError, SessionOptions, SessionStatus, code, directive, run_commands,
 };
 use crate::hsms::Site;
 use crate::tools::outcome::Effect;
-use crate::tools::{Session, Step, Tool};
+use crate::tools::{Session, Tool};
 use crate::ui::{self, Console, DirectiveLine, Event, InputKind, MissingPassword, SessionRules};
 
 /// The source of the commands, which determines how a failed directive is handled.
@@ -123,7 +123,7 @@ impl Piped {
 
         loop {
             let options = runner.options(SessionOptions::default());
-            let stops_at_failure = runner.guard.foresee(Hazard::LastCommand, Step::Read) == Decision::Stop;
+            let stops_at_failure = runner.guard.policy().stops_at_failure();
             is_used.set(false);
             let ending = session(console, runner, target.get(), options)?;
             runner.end_session();

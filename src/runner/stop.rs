@@ -1,6 +1,6 @@
 //! The one rule that decides whether a step may run, for every source of commands.
 //!
-//! [`decide`] is a pure function. The [`Guard`](super::Guard) remembers what has happened in a run, and asks it.
+//! [`prevents`] is a pure function. The [`Guard`](super::Guard) remembers what has happened in a run, and asks it.
 
 use clap::ValueEnum;
 
@@ -30,8 +30,6 @@ pub(crate) struct Policy {
 /// Something that has gone wrong above a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Hazard {
-    /// The last command has failed, even if harmlessly, or as the transcript shows.
-    LastCommand,
     /// A failure that nobody has seen, and on which a deletion may depend.
     Failure,
     /// Such a failure of a login, after which the earlier user is still logged in.
@@ -46,16 +44,6 @@ pub(crate) enum Hazard {
     Demand,
 }
 
-/// What happens to a step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Decision {
-    Run,
-    /// The step fails, and later lines are still read.
-    Refuse,
-    /// Neither this step nor a later one runs.
-    Stop,
-}
-
 impl Policy {
     /// Returns whether there is data to protect: it outlives the run, and the operator has not waived its protection.
     fn is_protective(self) -> bool {
@@ -66,70 +54,70 @@ impl Policy {
     pub(crate) fn on_error(self) -> Option<OnError> {
         self.stated.or(self.given)
     }
+
+    /// Returns whether a failed command ends the run, even if it has failed harmlessly, or as the transcript shows.
+    pub(crate) fn stops_at_failure(self) -> bool {
+        self.on_error() == Some(OnError::Stop)
+    }
 }
 
-/// Decides what happens to a step below a hazard.
-pub(crate) fn decide(policy: Policy, hazard: Hazard, step: Step) -> Decision {
-    use Hazard::{Demand, Failure, LastCommand, LeftOut, Login, Misunderstanding, Selection};
+/// Returns whether a hazard keeps a step below it from running. If not even a read may run, the run ends.
+pub(crate) fn prevents(policy: Policy, hazard: Hazard, step: Step) -> bool {
+    use Hazard::{Demand, Failure, LeftOut, Login, Misunderstanding, Selection};
 
     // A file can state that it expects failures. That says nothing about the lines that it leaves out.
     let heeds_failures = policy.on_error() != Some(OnError::Continue);
     match (hazard, step) {
-        (LastCommand, _) if policy.on_error() == Some(OnError::Stop) => Decision::Stop,
         // Five failed logins lock a user out, so they would be a change, too.
-        (Login, _) if policy.only_reads => Decision::Stop,
-        (Demand, Step::Change | Step::Delete) => Decision::Refuse,
-        _ if !policy.is_protective() => Decision::Run,
-        (LeftOut, Step::Delete) => Decision::Refuse,
-        (Failure, Step::Delete) | (Login | Selection | Misunderstanding, Step::Change | Step::Delete)
-            if heeds_failures =>
-        {
-            Decision::Refuse
+        (Login, _) if policy.only_reads => true,
+        (Demand, Step::Change | Step::Delete) => true,
+        _ if !policy.is_protective() => false,
+        (LeftOut, Step::Delete) => true,
+        (Failure, Step::Delete) | (Login | Selection | Misunderstanding, Step::Change | Step::Delete) => {
+            heeds_failures
         }
-        _ => Decision::Run,
+        _ => false,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Hazard::{Failure, LastCommand, LeftOut, Login, Misunderstanding, Selection};
+    use super::Hazard::{Failure, LeftOut, Login, Misunderstanding, Selection};
     use super::Lifetime::{DevDir, Disposable, Exec, Lasting, Program};
     use super::OnError::{Continue, Stop};
     use super::*;
 
-    const HAZARDS: [Hazard; 6] = [LastCommand, Failure, Login, Selection, Misunderstanding, LeftOut];
+    const HAZARDS: [Hazard; 5] = [Failure, Login, Selection, Misunderstanding, LeftOut];
 
-    /// Each word is for one of `HAZARDS`, and has the decisions for a read, a change and a deletion.
+    /// The first word says whether a failed command stops the run. Each other word is for one of `HAZARDS`, and has an
+    /// `R` for each of a read, a change and a deletion that is refused.
     #[test]
     fn the_table_of_decisions() {
         #[rustfmt::skip]
         let table = [
-            // lifetime, command line, file, only reads   last fail login sel mis left
-            (Program, None, None, false,                  "... ... ... ... ... ..."),
-            (Exec, None, None, false,                     "... ... ... ... ... ..."),
-            (Disposable, None, None, false,               "... ... ... ... ... ..."),
-            (Program, Some(Stop), None, false,            "SSS ... ... ... ... ..."),
-            (Exec, Some(Stop), Some(Continue), false,     "... ... ... ... ... ..."),
-            (DevDir, None, None, false,                   "... ..R .RR .RR .RR ..R"),
-            (Lasting, None, None, false,                  "... ..R .RR .RR .RR ..R"),
-            (Lasting, Some(Stop), None, false,            "SSS ..R .RR .RR .RR ..R"),
-            (Lasting, Some(Continue), None, false,        "... ... ... ... ... ..."),
-            (Lasting, Some(Continue), Some(Stop), false,  "SSS ... ... ... ... ..."),
-            (Lasting, Some(Stop), Some(Continue), false,  "... ... ... ... ... ..R"),
-            (Lasting, None, None, true,                   "... ..R SSS .RR .RR ..R"),
-            (Lasting, Some(Continue), None, true,         "... ... SSS ... ... ..."),
+            // lifetime, command line, file, only reads   stop fail login sel mis left
+            (Program, None, None, false,                  "go   ... ... ... ... ..."),
+            (Exec, None, None, false,                     "go   ... ... ... ... ..."),
+            (Disposable, None, None, false,               "go   ... ... ... ... ..."),
+            (Program, Some(Stop), None, false,            "stop ... ... ... ... ..."),
+            (Exec, Some(Stop), Some(Continue), false,     "go   ... ... ... ... ..."),
+            (DevDir, None, None, false,                   "go   ..R .RR .RR .RR ..R"),
+            (Lasting, None, None, false,                  "go   ..R .RR .RR .RR ..R"),
+            (Lasting, Some(Stop), None, false,            "stop ..R .RR .RR .RR ..R"),
+            (Lasting, Some(Continue), None, false,        "go   ... ... ... ... ..."),
+            (Lasting, Some(Continue), Some(Stop), false,  "stop ... ... ... ... ..."),
+            (Lasting, Some(Stop), Some(Continue), false,  "go   ... ... ... ... ..R"),
+            (Lasting, None, None, true,                   "go   ..R RRR .RR .RR ..R"),
+            (Lasting, Some(Continue), None, true,         "go   ... RRR ... ... ..."),
         ];
         for (lifetime, given, stated, only_reads, expected) in table {
             let policy = Policy { lifetime, given, stated, only_reads };
-            let letter = |hazard, step| match decide(policy, hazard, step) {
-                Decision::Run => '.',
-                Decision::Refuse => 'R',
-                Decision::Stop => 'S',
-            };
+            let letter = |hazard, step| if prevents(policy, hazard, step) { 'R' } else { '.' };
             let word = |hazard| {
                 String::from_iter([Step::Read, Step::Change, Step::Delete].map(|it| letter(hazard, it)))
             };
-            assert_eq!(HAZARDS.map(word).join(" "), expected, "{policy:?}");
+            let first = if policy.stops_at_failure() { "stop" } else { "go" };
+            assert_eq!(format!("{first:4} {}", HAZARDS.map(word).join(" ")), expected, "{policy:?}");
         }
     }
 }
