@@ -12,7 +12,9 @@ use std::path::{Path, PathBuf};
 use super::ConfigTemplate;
 use crate::ui::sanitize::shell_argument;
 use files::rehearsal::{installed, journal};
-use files::{AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, unreadable};
+use files::{
+    AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, parent_directory, unreadable,
+};
 
 /// An error in reading or replacing a file.
 #[derive(Debug, thiserror::Error)]
@@ -191,9 +193,4 @@ impl Replacement {
 
 fn is_read_only(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem)
-}
-
-/// Returns the directory of a file, which is `.` for a bare file name.
-fn parent_directory(path: &Path) -> &Path {
-    path.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

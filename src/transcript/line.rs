@@ -276,12 +276,6 @@ pub(super) fn named_tool(text: &str) -> Option<Tool> {
     Tool::intended(text).filter(|tool| tool.command(text).is_none_or(|name| text.starts_with(name)))
 }
 
-/// Returns whether a line of a script begins with `#` and a blank. A password may begin with `#`, too, so only this
-/// form is a comment where a password may be due.
-pub(super) fn is_spaced_comment(line: &str) -> bool {
-    line.trim_start().starts_with("# ")
-}
-
 pub(super) fn is_confirmation(prompt: &str) -> bool {
     prompt.ends_with("(y/n)?")
 }

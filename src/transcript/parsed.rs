@@ -4,12 +4,12 @@
 use protocol::Secret;
 
 use super::line::{
-    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_password_prompt, is_spaced_comment,
-    prompt_of,
+    CONTINUATION_PROMPT, LineKind, answer, command, is_continued, is_password_prompt, prompt_of,
 };
 use crate::hsms::Site;
 use crate::runner::Directive;
 use crate::tools::Tool;
+use crate::ui::is_spaced_comment;
 
 /// A line of the file, as the player sees it. Use the methods to find out what the line types. They go by `kind`, and
 /// so never take a line of output for input, even if the line looks like input.

@@ -34,7 +34,7 @@ pub(crate) trait LineRules {
 
 /// Returns whether a line is a comment with a space after its `#`. A password may begin with `#` too, so only this form
 /// counts as a comment where a password is due: `# note` does, and `#note` does not.
-pub(super) fn is_spaced_comment(line: &str) -> bool {
+pub(crate) fn is_spaced_comment(line: &str) -> bool {
     line.trim_start().starts_with("# ")
 }
 

@@ -47,7 +47,9 @@ pub(crate) use diagnostics::{
 pub(crate) use fold::{fold, rows};
 pub(crate) use input::{Below, DirectiveLine, DirectiveSupport, SessionRules, StandardInput};
 pub use input::{ConsoleInput, Event, Input, InputKind, InputStatus, Place, Reply};
-pub(crate) use line_rules::{LineRules, expects_password_line, is_like_prompted, is_remark};
+pub(crate) use line_rules::{
+    LineRules, expects_password_line, is_like_prompted, is_remark, is_spaced_comment,
+};
 pub(crate) use no_echo::NoEcho;
 pub(crate) use opening::{
     Lines, Output, is_at_terminal, open, open_for_command, open_script, open_split, script_of,

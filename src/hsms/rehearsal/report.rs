@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::mem::{Discriminant, discriminant};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use crate::ui::plural::counted;
-use crate::ui::sanitize::{escaped, shown};
+use crate::ui::sanitize::{escaped, shown, shown_path};
 use crate::ui::{self, REHEARSAL_END};
 use files::os_error_text;
 use files::rehearsal::inputs::Rescued;
@@ -143,10 +143,6 @@ pub(crate) fn report_files(Files { written, rescued }: &Files) {
     for (heading, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
         ui::report(&format!("{heading}{lines}"));
     }
-}
-
-fn shown_path(path: &Path) -> String {
-    shown(&path.to_string_lossy()).into_owned()
 }
 
 /// Returns a phrase such as `server 1` or `servers 0,2`.

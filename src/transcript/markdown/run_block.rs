@@ -9,10 +9,11 @@ use super::run_line::{self, RunLine, RunState};
 use super::{LeftOut, shell_line};
 use crate::tools::{Tool, cmu};
 use crate::transcript::finding::FindingKind;
-use crate::transcript::line::{LineKind, is_continued, is_spaced_comment, prompt_of};
+use crate::transcript::line::{LineKind, is_continued, prompt_of};
 use crate::transcript::parsed::{Assignment, ParsedLine, Source};
 use crate::transcript::password::may_prompt;
 use crate::transcript::read::layout::Role;
+use crate::ui::is_spaced_comment;
 
 /// The most password prompts that one command shows. A new password is typed twice.
 const MAX_PASSWORD_PROMPTS: usize = 2;
