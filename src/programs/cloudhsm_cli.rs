@@ -13,7 +13,7 @@ use files::config::Pkcs11Config;
 use super::arguments::arguments;
 use super::config_argument;
 use super::error::{ProgramError, exit};
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use super::options::{DevArguments, with_bare_dev, with_env};
 use crate::hsms::Lifetime;
 use crate::runner::sessions::Program;
@@ -111,7 +111,9 @@ pub fn main() -> ExitCode {
     // An error of `--generate` is a failure to write. Any other error counts as wrong usage or configuration.
     let error_code = if arguments.generate.is_some() { code::FAILED } else { code::WRONG };
     let result = match (arguments.generate, arguments.mode.is_some()) {
-        (Some(artifact), _) => print_artifact(artifact).map(|()| 0),
+        (Some(artifact), _) => print_artifact(Arguments::command(), artifact, ManualSection::Commands, &[])
+            .map(|()| 0)
+            .map_err(ProgramError::System),
         // `translate` sets this variable when it tries out a script, to redirect all written files to one directory.
         (None, true) => match env::var_os(SCRATCH) {
             Some(directory) => files::with_scratch(Path::new(&directory), || run(arguments, &words)),
@@ -129,11 +131,6 @@ fn with_tips(mut error: clap::Error, words: &[OsString]) -> clap::Error {
         super::usage::replace_tip(&mut error, tip);
     }
     with_successor(error)
-}
-
-fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
-    let content = generate(Arguments::command(), artifact, ManualSection::Commands, &[])?;
-    Ok(ui::write_stdout(&content)?)
 }
 
 fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {

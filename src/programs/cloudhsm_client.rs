@@ -25,7 +25,7 @@ use wire::Limits;
 use wire::pem_file::PemError;
 
 use super::error::exit;
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use super::usage::{DROP_CONFIG_OPTION, remove_value_tip, replace_tip};
 use crate::runner::code;
 use crate::ui;
@@ -87,7 +87,8 @@ pub fn main() -> ExitCode {
         Arguments::try_parse().unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &with_correct_tip(usage)));
     ui::start_log();
     let result = match arguments.generate {
-        Some(artifact) => print_artifact(artifact).map_err(ClientError::System),
+        Some(artifact) => print_artifact(Arguments::command(), artifact, ManualSection::Daemons, &[])
+            .map_err(ClientError::System),
         None => run(&arguments),
     };
     let is_misconfigured = matches!(result, Err(ClientError::Config(_) | ClientError::ClientCertificate(_)));
@@ -101,10 +102,6 @@ fn with_correct_tip(mut usage: clap::Error) -> clap::Error {
         _ => remove_value_tip(&mut usage),
     }
     usage
-}
-
-fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    ui::write_stdout(&generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?)
 }
 
 fn run(arguments: &Arguments) -> Result<(), ClientError> {

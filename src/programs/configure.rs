@@ -10,7 +10,7 @@ use tokio::runtime::Builder;
 use wire::Limits;
 
 use super::error::{ProgramError, exit};
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use crate::configure::{
     ConfigTemplate, Files, HostPort, Plan, Update, describe_missing_installation, hostname,
 };
@@ -112,8 +112,8 @@ pub fn main() -> ExitCode {
     ui::warn(PROGRAM, arguments.ignored_option_warning().as_slice());
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {
-            let bytes = generate(Arguments::command(), artifact, ManualSection::Commands, &[]);
-            bytes.map_err(ProgramError::System).and_then(|bytes| print(&bytes))
+            print_artifact(Arguments::command(), artifact, ManualSection::Commands, &[])
+                .map_err(ProgramError::System)
         }
         (None, Some(template), _) => print(template.text().as_bytes()),
         (None, None, Some(update)) => apply(&update, &arguments.files()),

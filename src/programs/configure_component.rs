@@ -15,7 +15,7 @@ use service::describe::ClusterLookup;
 use service::model::names::{ClusterId, Region};
 
 use super::error::{ProgramError, exit};
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use crate::configure::{
     AvailabilityCheck, ClusterSelector, Component, HostPort, Pkcs11Settings, hostname, remove_cluster,
 };
@@ -271,10 +271,8 @@ pub fn main(component: Component) -> ExitCode {
     ui::start_log();
     ui::warn(tool.name, &ignored_option_warnings(&matches));
     let result = match arguments.generate {
-        Some(artifact) => {
-            let bytes = generate(command(tool), artifact, ManualSection::Commands, &[]);
-            bytes.and_then(|bytes| ui::write_stdout(&bytes)).map_err(ProgramError::System)
-        }
+        Some(artifact) => print_artifact(command(tool), artifact, ManualSection::Commands, &[])
+            .map_err(ProgramError::System),
         None => apply(tool, arguments),
     };
     exit(tool.name, result.map(|()| 0), 1)

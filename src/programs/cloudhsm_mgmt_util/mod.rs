@@ -25,7 +25,7 @@ use client::interrupt::Interrupt;
 use config::ConfigFiles;
 
 use super::error::{ProgramError, exit};
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{ManualSection, print_artifact};
 use super::options::end_rehearsal;
 use crate::runner::handover::Handover;
 use crate::runner::sessions::{Program, skip_unused_passwords};
@@ -51,7 +51,10 @@ pub fn main() -> ExitCode {
         (Some(Subcommands::Record(record)), _) => (record.run(), code::WRONG),
         (Some(Subcommands::Commands(commands)), _) => (commands.run().map(|()| 0), code::WRONG),
         (Some(Subcommands::Translate(translate)), _) => (translate.run(), code::WRONG),
-        (None, Some(artifact)) => (print_artifact(artifact).map(|()| 0), code::FAILED),
+        (None, Some(artifact)) => {
+            let printed = print_artifact(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt());
+            (printed.map(|()| 0).map_err(ProgramError::System), code::FAILED)
+        }
         (None, None) if arguments.syntax_check => (Ok(syntax_check::run(&arguments)), code::WRONG),
         (None, None) => (run(&arguments).inspect_err(|_| skip_passwords(&arguments)), code::WRONG),
     };
@@ -134,12 +137,6 @@ fn skip_passwords(arguments: &Arguments) {
 #[must_use]
 pub fn command() -> clap::Command {
     Arguments::command()
-}
-
-/// Prints the completion script or the manual page that `--generate` asks for.
-fn print_artifact(artifact: Artifact) -> Result<(), ProgramError> {
-    let content = generate(command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt())?;
-    Ok(ui::write_stdout(&content)?)
 }
 
 /// Prints a subcommand's output.

@@ -9,6 +9,7 @@ use clap_complete::Shell;
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, bold, roman};
 
+use crate::ui;
 use completions::completions;
 
 /// The kinds of output of `--generate`.
@@ -33,24 +34,25 @@ pub(super) enum ManualSection {
     Daemons = 8,
 }
 
-/// Generates a completion script or the manual page. `prompt` has the syntax and summary of each command that can be
+/// Prints a completion script or the manual page. `prompt` has the syntax and summary of each command that can be
 /// typed at the program's prompt. Only the manual page lists those.
 ///
 /// # Errors
 ///
-/// Returns the errors of clap's renderer, which do not occur when it writes to memory.
-pub(super) fn generate(
+/// If standard output cannot be written. clap's renderer does not fail, because it writes to memory.
+pub(super) fn print_artifact(
     command: Command,
     artifact: Artifact,
     section: ManualSection,
     prompt: &[(String, &str)],
-) -> io::Result<Vec<u8>> {
-    match artifact {
-        Artifact::Bash => Ok(completions(command, Shell::Bash)),
-        Artifact::Zsh => Ok(completions(command, Shell::Zsh)),
-        Artifact::Fish => Ok(completions(command, Shell::Fish)),
-        Artifact::Man => manual_page(command, section, prompt),
-    }
+) -> io::Result<()> {
+    let content = match artifact {
+        Artifact::Bash => completions(command, Shell::Bash),
+        Artifact::Zsh => completions(command, Shell::Zsh),
+        Artifact::Fish => completions(command, Shell::Fish),
+        Artifact::Man => manual_page(command, section, prompt)?,
+    };
+    ui::write_stdout(&content)
 }
 
 /// Renders one page for a program, its subcommands and its interactive commands.

@@ -57,7 +57,7 @@ use tracing_subscriber::filter::LevelFilter;
 
 use self::error::HsmdError;
 use self::log::{LogFormat, report};
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use super::usage::{remove_value_tip, replace_tip};
 use crate::ui::{self, Stream};
 
@@ -215,7 +215,9 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
 
     let result = match (arguments.generate, arguments.command) {
         (None, Some(command)) => dispatch(command, format),
-        (Some(kind), None) => print_generated(kind),
+        (Some(kind), None) => {
+            print_artifact(Arguments::command(), kind, ManualSection::Daemons, &[]).map_err(HsmdError::System)
+        }
         (Some(_), Some(_)) => {
             usage_error(ErrorKind::ArgumentConflict, "--generate cannot be combined with a command")
         }
@@ -293,11 +295,6 @@ fn exit_with_usage(usage: &clap::Error, explanation: Option<&str>) -> ! {
         ui::report(explanation);
     }
     ui::exit_with_usage("hsmd", usage)
-}
-
-fn print_generated(artifact: Artifact) -> Result<(), HsmdError> {
-    let content = generate(Arguments::command(), artifact, ManualSection::Daemons, &[])?;
-    Ok(ui::write_stdout(&content)?)
 }
 
 /// Ignores Ctrl-C and SIGTERM from here on. An interrupted command would leave a temporary directory with

@@ -7,7 +7,6 @@
 mod error;
 
 use std::ffi::OsString;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -23,7 +22,7 @@ use self::error::KeyToolError;
 use super::arguments::arguments;
 use super::error::exit;
 use super::exec_config::ExecConfig;
-use super::generate::{Artifact, ManualSection, generate};
+use super::generate::{Artifact, ManualSection, print_artifact};
 use super::options::{DevArguments, build_from_env, means_standard_input, with_bare_dev};
 use super::{config_argument, usage};
 use crate::configure::advice;
@@ -191,21 +190,14 @@ pub fn main() -> ExitCode {
     let arguments = Arguments::read();
     ui::start_log();
     if let Some(artifact) = arguments.generate {
-        return exit(PROGRAM, print_artifact(artifact).map(|()| 0), FAILED);
+        let printed =
+            print_artifact(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt());
+        return exit(PROGRAM, printed.map(|()| 0), FAILED);
     }
     let result = run(&arguments);
     let error_code =
         if matches!(result, Err(KeyToolError::Discovery { .. })) { NOT_STARTED } else { USAGE_ERROR };
     exit(PROGRAM, result, error_code)
-}
-
-fn print_artifact(artifact: Artifact) -> io::Result<()> {
-    ui::write_stdout(&generate(
-        Arguments::command(),
-        artifact,
-        ManualSection::Commands,
-        &COMMANDS.at_prompt(),
-    )?)
 }
 
 fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
