@@ -9,7 +9,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 
 use crate::{Error, Settings};
-use protocol::key::{Sign, SignScheme};
+use protocol::key::{SignMechanism, SignScheme};
 use protocol::restriction::Rule;
 use protocol::{ClusterType, Refusal};
 
@@ -55,23 +55,19 @@ impl<'a> Restrictions<'a> {
         Ok(())
     }
 
-    /// Applies the rule of AWS's Client SDK 5 that an ECDSA hash must not be weaker than the curve, and returns the
-    /// request to send. `order` is the length of the curve's order in bytes, such as 48 for P-384.
+    /// Applies the rule of AWS's Client SDK 5 that an ECDSA hash must not be weaker than the curve. `order` is the
+    /// length of the curve's order in bytes, such as 48 for P-384.
     ///
     /// # Errors
     ///
     /// Fails if the hash is weaker than the curve in FIPS mode, unless the settings allow that.
-    pub fn check_hash(&self, sign: Sign, order: usize) -> Result<Sign, Error> {
+    pub fn check_hash(&self, mechanism: SignMechanism, order: usize) -> Result<(), Error> {
         // By NIST SP 800-57, the security strength of a hash or a curve is half its length, and 256 bits at most. So
         // the hash must be as long as the order, but 64 bytes are enough even for P-521, whose order has 66.
-        if sign.mechanism.scheme != SignScheme::Ecdsa || sign.mechanism.hash.bytes() >= order.min(64) {
-            return Ok(sign);
+        let is_weak = mechanism.scheme == SignScheme::Ecdsa && mechanism.hash.bytes() < order.min(64);
+        if !is_weak || self.settings.allows_weak_ecdsa {
+            return Ok(());
         }
-        if self.settings.allows_weak_ecdsa {
-            // HSMs of protocol version 9 check the rule themselves, and would refuse. The request is therefore
-            // rewritten to name a longer hash. The signature is still valid for the original hash.
-            return Ok(sign.into_raw_ecdsa(order));
-        }
-        self.enforce(Rule::WeakEcdsaHash).map(|()| sign).map_err(|_| Error::Refused(Refusal::WeakHash))
+        self.enforce(Rule::WeakEcdsaHash).map_err(|_| Error::Refused(Refusal::WeakHash))
     }
 }

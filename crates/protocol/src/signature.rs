@@ -18,30 +18,6 @@ pub struct Sign {
     pub hash: Vec<u8>,
 }
 
-impl Sign {
-    /// Rewrites an ECDSA request so that no HSM rejects its hash function as weaker than the curve. `order` is the
-    /// length of the curve's order, in bytes.
-    ///
-    /// The new request names the hash function with the longest output that fits in `order`, and pads the hash to that
-    /// length. For example, a SHA-1 hash for P-256 gets 12 leading zero bytes, and is sent as a SHA-256 hash. The
-    /// signature is valid for the original hash: ECDSA reads a hash as an integer, which leading zeros do not change.
-    /// A request whose hash is longer than that length stays as it is.
-    #[must_use]
-    pub fn into_raw_ecdsa(mut self, order: usize) -> Self {
-        let widest = [Hash::Sha512, Hash::Sha384, Hash::Sha256, Hash::Sha224]
-            .into_iter()
-            .find(|hash| hash.bytes() <= order);
-        if self.mechanism.scheme == SignScheme::Ecdsa
-            && let Some(widest) = widest
-            && let Some(zeros) = widest.bytes().checked_sub(self.hash.len())
-        {
-            self.mechanism.hash = widest;
-            self.hash = [vec![0; zeros], self.hash].concat();
-        }
-        self
-    }
-}
-
 impl RequestMetadata for Sign {
     fn key(&self) -> Option<KeyHandle> {
         Some(self.handle)

@@ -151,18 +151,14 @@ impl Connection {
             mechanism.scheme = SignScheme::RsaPss;
         }
 
-        let request = Sign { handle: key.handle, mechanism, hash };
-        let order_len = signature_len / 2;
         // In FIPS mode, ECDSA must not use a hash that is weaker than the curve. That rule applies only if the caller
-        // has named a hash function. HSMs of protocol version 9 check the rule themselves, so raw data is padded to a
-        // hash that they accept.
-        let request = if is_raw {
-            request.into_raw_ecdsa(order_len)
-        } else {
-            Restrictions::new(self.settings(), self.cluster_type()).check_hash(request, order_len)?
-        };
+        // has named a hash function.
+        if !is_raw {
+            let order_len = signature_len / 2;
+            Restrictions::new(self.settings(), self.cluster_type()).check_hash(mechanism, order_len)?;
+        }
 
-        let Signature(signature) = self.send(&[&key], request).await?;
+        let Signature(signature) = self.send(&[&key], Sign { handle: key.handle, mechanism, hash }).await?;
         match (mechanism.scheme, ecdsa_format) {
             (SignScheme::Ecdsa, EcdsaFormat::Fixed) => {
                 ecdsa::der_to_fixed(&signature, signature_len).ok_or(Error::BadResponse)
