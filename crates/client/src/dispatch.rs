@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::{
-    Choice, Cluster, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerError, ServerResult,
-    Supervisor,
+    Choice, Cluster, PrepareError, PreparedRequest, Server, ServerError, ServerResult, Supervisor,
 };
 use protocol::key::{DescribeKey, KeyHandle};
 use protocol::quorum::{DeleteTokens, ListTokens, Token};
@@ -215,12 +214,6 @@ impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     fn done(&mut self, server: &Server, reply: O::Reply) {
         self.results.insert(server.number(), Ok(reply));
     }
-}
-
-/// Reconnects to the HSMs that have lost their connection. A new connection has no login.
-pub async fn reconnect(cluster: &mut Cluster) -> Vec<(usize, ReconnectOutcome)> {
-    let all = cluster.server_numbers();
-    cluster.reconnect(&all).await
 }
 
 /// Deletes the other HSMs' quorum tokens after the HSM `executor` has executed an operation, or may have.
