@@ -32,8 +32,6 @@ use crate::storage::settings::Settings;
 use crate::storage::store::{Store, StoreError};
 use crate::storage::vault::Vault;
 use files::{os_error_text, unreadable};
-use hsm::LostObject;
-use protocol::Refusal;
 use protocol::device::Member;
 use protocol::message::{CLIENT_PORT, PORT};
 use protocol::user::UserId;
@@ -296,16 +294,6 @@ impl RunningHsm {
         self.extra_listeners.iter().for_each(task::JoinHandle::abort);
         self.engine_task.abort();
         self.stop.cancel();
-    }
-
-    /// Durably removes a user or a key, as if it had been deleted on this HSM alone.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the HSM does not have it, or has stopped.
-    pub async fn lose(&self, lost: LostObject) -> Result<(), Refusal> {
-        let shared = self.shared.upgrade().ok_or(Refusal::ShuttingDown)?;
-        shared.engine.transact(move |hsm, _| hsm.lose(&lost)).await
     }
 
     /// Starts pulling missed keys from the other members, until the HSM stops.
