@@ -105,19 +105,6 @@ impl RunningHsm {
         Self::start_with(directory, StartOptions { listen, ..StartOptions::default() }).await
     }
 
-    /// Like [`start`](Self::start), with the given clock.
-    ///
-    /// # Errors
-    ///
-    /// See [`start`](Self::start).
-    pub async fn start_at(
-        directory: &Path,
-        listen: Option<SocketAddr>,
-        clock: Clock,
-    ) -> Result<Self, RunError> {
-        Self::start_with(directory, StartOptions { listen, clock, ..StartOptions::default() }).await
-    }
-
     /// Like [`start`](Self::start), with options.
     ///
     /// # Errors

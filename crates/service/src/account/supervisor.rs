@@ -16,7 +16,7 @@ use hsmd::engine::Engine;
 use hsmd::engine::clock::Clock;
 use hsmd::provisioning::member::set_cluster_name;
 use hsmd::serving::probe::Probe;
-use hsmd::serving::run::{RunError, RunningHsm};
+use hsmd::serving::run::{RunError, RunningHsm, StartOptions};
 use protocol::device::Member;
 use protocol::{ClusterType, Refusal};
 
@@ -83,7 +83,8 @@ impl Supervisor {
 
     /// Starts an HSM at its loopback address and, if `ports` has a port for it, also on that port of all interfaces.
     async fn launch(&self, directory: &Path) -> Result<RunningHsm, RunError> {
-        let mut running = RunningHsm::start_at(directory, None, self.clock.clone()).await?;
+        let options = StartOptions { clock: self.clock.clone(), ..StartOptions::default() };
+        let mut running = RunningHsm::start_with(directory, options).await?;
         tracing::info!(hsm_id = %running.hsm_id, address = %running.address, "listening");
         let Some(address) = self.ports.and_then(|ports| ports.published(running.address)) else {
             return Ok(running);
