@@ -177,7 +177,7 @@ mod tests {
     fn open_store() -> (Store, PathBuf, TempDir) {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("store");
-        Store::create(&path, &[Event::Started]).unwrap();
+        Store::create_unsynced(&path, &[Event::Started]).unwrap();
         (Store::open(&path).unwrap().0, path, directory)
     }
 

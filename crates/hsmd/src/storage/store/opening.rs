@@ -38,32 +38,14 @@ const READING_CACHE_SIZE: usize = 256 * 1024;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Store {
-    /// Creates the store of a new HSM, whose history begins with these events.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the file cannot be written, or already exists. An existing file is not touched.
-    pub fn create(path: &Path, history: &[Event]) -> Result<(), StoreError> {
-        Self::create_unsynced(path, history)?;
-        sync(path)
-    }
-
-    /// Like [`create`](Self::create), in a directory that the caller syncs as a whole.
+    /// Creates the store of a new HSM, whose history begins with these events. The caller syncs the directory as a
+    /// whole. Fails if the file already exists, and does not touch that file.
     pub(crate) fn create_unsynced(path: &Path, history: &[Event]) -> Result<(), StoreError> {
         write_history(&create_file(path)?, history)
     }
 
-    /// Creates a store from another HSM's state and the first record of a new audit log.
-    ///
-    /// # Errors
-    ///
-    /// See [`create`](Self::create).
-    pub fn create_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
-        Self::create_unsynced_from(path, hsm, record)?;
-        sync(path)
-    }
-
-    /// Like [`create_from`](Self::create_from), in a directory that the caller syncs as a whole.
+    /// Like [`create_unsynced`](Self::create_unsynced), from another HSM's state and the first record of a new audit
+    /// log.
     pub(crate) fn create_unsynced_from(path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
         let transaction = begin_two_phase(&database)?;
@@ -76,7 +58,7 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// Fails like [`create`](Self::create), or if this store cannot be read.
+    /// Fails if the file cannot be written or already exists, or if this store cannot be read.
     pub fn create_next(&self, path: &Path, hsm: &Hsm, record: &Event) -> Result<(), StoreError> {
         let database = create_file(path)?;
         let transaction = begin_two_phase(&database)?;
