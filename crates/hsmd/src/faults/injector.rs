@@ -8,7 +8,6 @@ use std::thread;
 use tokio::runtime::Handle;
 
 use super::fault::FaultId;
-use super::relay::RelayError;
 use super::spec::{FaultKind, FaultSpec};
 use crate::serving::control::{self, ControlRequest};
 use crate::serving::fault_request::{FaultRequest, STOPPED, execute};
@@ -48,9 +47,6 @@ pub enum InjectError {
     /// The HSM rejected the fault, for example because the user does not exist.
     #[error("{0}")]
     Refused(String),
-    /// A relay could not resume listening.
-    #[error(transparent)]
-    Relay(#[from] RelayError),
 }
 
 /// Injects a fault into one server or into all. Returns the number of servers affected, once the fault is in effect.
@@ -115,7 +111,7 @@ pub fn has_fired(servers: &[Injector], fault: &FaultSpec) -> Result<bool, Inject
 }
 
 /// Returns the servers that a fault applies to.
-pub(crate) fn select<'a, T>(servers: &'a [T], fault: &FaultSpec) -> Result<&'a [T], InjectError> {
+fn select<'a>(servers: &'a [Injector], fault: &FaultSpec) -> Result<&'a [Injector], InjectError> {
     let Some(number) = fault.server else { return Ok(servers) };
     let last = servers.len().saturating_sub(1);
     servers.get(number..=number).ok_or(InjectError::NoServer { number, last })
