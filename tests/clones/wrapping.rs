@@ -18,6 +18,7 @@ use protocol::wrapping::{Gcm, WrapMechanism};
 use protocol::{Refusal, SecretBytes};
 use testutils::servers::Servers;
 use wire::anchor::Anchor;
+use wire::certificate::{check_message, parse};
 
 use crate::console::{AES, Console};
 
@@ -220,7 +221,8 @@ async fn an_attestation_states_a_keys_attributes_and_is_signed_by_the_cluster() 
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let check = |certificate: &[u8], statement: &[u8]| {
         let now = i64::try_from(now).unwrap();
-        anchor.check_message(certificate, statement, &attestation.signature, now).is_ok()
+        anchor.check(certificate, now).is_ok()
+            && check_message(&parse(certificate).unwrap(), statement, &attestation.signature).is_ok()
     };
     assert!(check(&own, &attestation.statement));
     assert!(!check(&theirs, &attestation.statement));

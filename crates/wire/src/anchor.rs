@@ -121,22 +121,6 @@ impl Anchor {
         self.check_through(certificate, &[] as &[&[u8]], now)
     }
 
-    /// Verifies a cluster certificate at `now`, and a signature made with its key.
-    ///
-    /// # Errors
-    ///
-    /// Returns the first check that failed.
-    pub fn check_message(
-        &self,
-        certificate: &[u8],
-        message: &[u8],
-        signature: &[u8],
-        now: i64,
-    ) -> Result<(), TrustError> {
-        self.check(certificate, now)?;
-        certificate::check_message(&certificate::parse(certificate)?, message, signature)
-    }
-
     /// Like [`check`](Self::check), for an HSM that presents `issuers` after its certificate.
     ///
     /// If the anchor is only a root, the intermediate CAs among `issuers` complete the path to that root. If the anchor
