@@ -142,7 +142,7 @@ pub fn cluster(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option
                 hardware,
                 cluster_type: options.cluster_type,
             };
-            fill(&directory, &hsm, &members, new, &pki, &family)?;
+            fill(&directory, &hsm, &members, new.password_hash, &pki, &family)?;
         }
 
         write_configs(staging, &members, destination)?;
@@ -168,28 +168,13 @@ pub fn cluster(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option
 /// See [`cluster`].
 pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost) -> Result<(), InitError> {
     let members = [Member { node_id, hostname: listen.ip().to_string(), port: listen.port() }];
-    let new = NewCluster {
-        nodes: 1,
-        net: Ipv4Addr::LOCALHOST,
-        port: listen.port(),
-        names: Names::Random,
-        password_hash,
-        vouching: CaChoice::MadeHere,
-    };
-
-    let identity = identity(new.names, node_id)?;
-    let pki = make_pki(std::slice::from_ref(&identity), new.vouching)?;
+    let identity = identity(Names::Random, node_id)?;
+    let pki = make_pki(std::slice::from_ref(&identity), CaChoice::MadeHere)?;
 
     create_directory(dir, |staging, destination| {
         if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.hardware.first(), &pki.owner) {
-            fill(
-                staging,
-                &NewHsm { listen, identity: &identity, hardware, cluster_type: None },
-                &members,
-                &new,
-                &pki,
-                &new_family()?,
-            )?;
+            let hsm = NewHsm { listen, identity: &identity, hardware, cluster_type: None };
+            fill(staging, &hsm, &members, password_hash, &pki, &new_family()?)?;
             write_ca_key(staging, ca_key)?;
         }
         Ok(write_configs(staging, &members, destination)?)
@@ -232,11 +217,11 @@ pub(super) fn fill(
     directory: &Path,
     hsm: &NewHsm<'_>,
     members: &[Member],
-    new: &NewCluster,
+    password_hash: HashCost,
     pki: &ClusterPki,
     family: &Family,
 ) -> Result<(), InitError> {
-    let settings = Settings::new(hsm.listen, members.to_vec(), new.password_hash);
+    let settings = Settings::new(hsm.listen, members.to_vec(), password_hash);
     write_json(&directory.join(SETTINGS), &settings)?;
     write(&directory.join(KEY), pki.key.as_bytes())?;
     write(&directory.join(MANUFACTURER_ROOT), pki.manufacturer_root.as_bytes())?;

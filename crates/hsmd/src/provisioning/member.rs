@@ -5,7 +5,7 @@ use std::path::Path;
 use super::backup::Backup;
 use super::clone::fill_member;
 use super::comments::keep_copy_unless_plain;
-use super::init::{InitError, Names, NewCluster, NewHsm, fill, listen_address, make_pki, new_family};
+use super::init::{InitError, NewHsm, fill, listen_address, make_pki, new_family};
 use super::pki::CaChoice;
 use crate::storage::directory::{CLUSTER_NAME, DirectoryError, SETTINGS, read_settings};
 use crate::storage::ownership::HsmOwner;
@@ -26,21 +26,11 @@ pub fn first(
     password_hash: HashCost,
 ) -> Result<(), InitError> {
     let listen = listen_address(member)?;
-    let ca_choice = CaChoice::SignsCsr;
-    // `fill` reads only `password_hash` from these parameters.
-    let new = NewCluster {
-        nodes: 1,
-        net: std::net::Ipv4Addr::LOCALHOST,
-        port: member.port,
-        names: Names::Random,
-        password_hash,
-        vouching: ca_choice,
-    };
-    let pki = make_pki(std::slice::from_ref(identity), ca_choice)?;
+    let pki = make_pki(std::slice::from_ref(identity), CaChoice::SignsCsr)?;
     create_directory(dir, |staging, _| {
         let Some(hardware) = pki.hardware.first() else { return Ok(()) };
         let hsm = NewHsm { listen, identity, hardware, cluster_type: None };
-        fill(staging, &hsm, std::slice::from_ref(member), &new, &pki, &new_family()?)
+        fill(staging, &hsm, std::slice::from_ref(member), password_hash, &pki, &new_family()?)
     })
 }
 
