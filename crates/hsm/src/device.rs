@@ -58,7 +58,7 @@ impl Decide for DescribePartition {
             cloning_method: 0,
             kek_method: 0,
             approvers: to_u32(hsm.approvers()),
-            m_values: hsm.all_m_values(),
+            m_values: hsm.quorum_values(),
         }))
     }
 }

@@ -2,7 +2,6 @@
 
 use super::{Hsm, Key, User};
 use protocol::key::KeyHandle;
-use protocol::quorum::Service;
 use protocol::user::UserId;
 
 impl Hsm {
@@ -14,12 +13,5 @@ impl Hsm {
     /// Returns the token keys, ordered by handle.
     pub fn token_keys(&self) -> impl Iterator<Item = (KeyHandle, &Key)> {
         self.keys.tokens().map(|(handle, key)| (*handle, &**key))
-    }
-
-    /// Returns the M value of each service in [`Service::ALL`]: the number of users who must approve its operations. A
-    /// value of 1 means that none is set. The services for keys always have 1, because each key has its own M value.
-    #[must_use]
-    pub fn quorum_values(&self) -> Vec<(Service, u8)> {
-        self.all_m_values()
     }
 }

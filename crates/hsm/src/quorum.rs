@@ -128,7 +128,8 @@ type Account = (UserType, Option<UserId>);
 impl Hsm {
     /// Returns each service of [`Service::ALL`] with its M value, or with 1 if none is set. The services for keys
     /// always have 1 here, because each key has its own M value.
-    pub(super) fn all_m_values(&self) -> Vec<(Service, u8)> {
+    #[must_use]
+    pub fn quorum_values(&self) -> Vec<(Service, u8)> {
         Service::ALL.map(|service| (service, self.m_values.of(service).max(1))).to_vec()
     }
 
@@ -278,11 +279,11 @@ mod tests {
     #[test]
     fn a_service_has_the_m_value_that_was_set() {
         let mut hsm = hsm(4, 0, (0, 0));
-        assert!(hsm.all_m_values().iter().all(|(_, m)| *m == 1));
+        assert!(hsm.quorum_values().iter().all(|(_, m)| *m == 1));
         hsm.m_values.set(UserManagement, 2);
         hsm.m_values.set(MiscCo, 3);
         hsm.m_values.set(Cloning, 4);
-        let set: Vec<_> = hsm.all_m_values().into_iter().filter(|(_, m)| *m != 1).collect();
+        let set: Vec<_> = hsm.quorum_values().into_iter().filter(|(_, m)| *m != 1).collect();
         assert_eq!(set, [(UserManagement, 2), (MiscCo, 3)]);
         let none = KeyHandle(0);
         assert_eq!(
