@@ -66,6 +66,8 @@
 pub use ::{client, protocol, wire};
 pub use client::{cluster, interrupt};
 pub use files::config;
+// Cargo.toml says why this is a dependency. Without a use, every build would warn of it.
+use unicode_ident as _;
 
 mod configure;
 mod executable;
