@@ -20,7 +20,8 @@ struct Kin<'a> {
     copied: &'a CopiedKey,
     /// The record of the original. It is empty if this HSM never had that key.
     original: Cow<'a, Record>,
-    /// The records of the keys with the same value and owner under other handles, deleted or not.
+    /// The records of the keys with the same value and owner under other handles. A deleted key counts only if it
+    /// has lost a right.
     others: Vec<Cow<'a, Record>>,
 }
 
@@ -73,7 +74,7 @@ impl<'a> Kin<'a> {
         let existing = same_value.filter_map(|(handle, _)| hsm.records.key_under(handle));
         // A tombstone has no value, but its identity is a hash of the value, the owner and the handle.
         let others = existing
-            .chain(hsm.records.deleted_keys())
+            .chain(hsm.records.deleted_with_lost_rights())
             .filter(|key| key.handle != copied.handle && *key == copied.reference_under(key.handle));
         let original = hsm.records.get(copied.reference()).unwrap_or_default();
         Self { context, copied, original, others: others.filter_map(|key| hsm.records.get(key)).collect() }

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Bound;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
@@ -36,8 +36,27 @@ pub(crate) struct Records {
 }
 
 /// An encoded record. Tombstones are many and rarely read, and take a tenth of the memory in this form.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Tombstone(Arc<[u8]>);
+#[derive(Clone, Default, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+struct Tombstone {
+    encoded: Arc<[u8]>,
+    /// Whether the key may have lost a right, once somebody has asked.
+    #[serde(skip)]
+    has_lost_rights: OnceLock<bool>,
+}
+
+impl PartialEq for Tombstone {
+    fn eq(&self, other: &Self) -> bool {
+        self.encoded == other.encoded
+    }
+}
+
+impl Tombstone {
+    fn has_lost_rights(&self) -> bool {
+        let has_lost = |record: Record| record.withdrawals().next().is_some() || !record.migrated.is_empty();
+        *self.has_lost_rights.get_or_init(|| postcard::from_bytes(&self.encoded).is_ok_and(has_lost))
+    }
+}
 
 impl Records {
     /// Returns the record of the token key under a handle.
@@ -69,7 +88,8 @@ impl Records {
             return self.of(key.handle).map(Cow::Borrowed);
         }
         let settled = || self.settled.get(key).map(|(_, tombstone)| tombstone);
-        let mut record: Record = postcard::from_bytes(&self.unsettled.get(&key).or_else(settled)?.0).ok()?;
+        let mut record: Record =
+            postcard::from_bytes(&self.unsettled.get(&key).or_else(settled)?.encoded).ok()?;
         record.join_deleted(&self.deleted_users);
         Some(Cow::Owned(record))
     }
@@ -111,6 +131,13 @@ impl Records {
 
     pub(crate) fn deleted_keys(&self) -> impl Iterator<Item = KeyRef> {
         self.unsettled().chain(self.settled.iter().map(|(_, key, _)| key))
+    }
+
+    /// Returns the deleted keys that may have lost a right before their deletion. Most keys have not.
+    pub(crate) fn deleted_with_lost_rights(&self) -> impl Iterator<Item = KeyRef> {
+        let unsettled = self.unsettled.iter().map(|(key, tombstone)| (*key, tombstone));
+        let all = unsettled.chain(self.settled.iter().map(|(_, key, tombstone)| (key, tombstone)));
+        all.filter(|(_, tombstone)| tombstone.has_lost_rights()).map(|(key, _)| key)
     }
 
     /// Returns the deleted keys that had a handle.
@@ -182,7 +209,8 @@ impl Records {
         self.forget(key);
         if !record.exists() {
             // Encoding these types cannot fail.
-            self.unsettled.insert(key, Tombstone(postcard::to_vec(&record).unwrap_or_default().into()));
+            let encoded = postcard::to_vec(&record).unwrap_or_default().into();
+            self.unsettled.insert(key, Tombstone { encoded, has_lost_rights: OnceLock::new() });
             return;
         }
         for name in record.known_rights().filter_map(Right::user) {
