@@ -52,6 +52,9 @@ struct Missed<'a> {
 /// Returns the warnings about the running members of the cluster in this directory.
 pub(super) fn warnings(cluster: &Path) -> Vec<String> {
     let members = list_members(cluster).unwrap_or_default();
+    if members.len() < 2 {
+        return Vec::new();
+    }
     compare(cluster, &members, &probe(&members)).warnings
 }
 

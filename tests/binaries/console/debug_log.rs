@@ -15,8 +15,10 @@ fn the_log_names_each_step_and_no_argument() {
         "loginHSM CO admin {CO_PASSWORD}\nlistUsers\ncreateU CU canary canary123\ny\ndeleteUser CU canary\n\
          deleteUser CU canary2\nB\ncanary\n"
     );
-    let play = |level| run(console(&[utf8(&config), "--allow-unreachable"]).env("RUST_LOG", level), &script);
-    let logged = play("trace");
+    let play = |level, script: &str| {
+        run(console(&[utf8(&config), "--allow-unreachable"]).env("RUST_LOG", level), script)
+    };
+    let logged = play("trace", &script);
     let (log, others): (Vec<&str>, Vec<&str>) =
         logged.stderr.lines().partition(|line| line.contains("Z DEBUG "));
     for parts in [
@@ -36,8 +38,10 @@ fn the_log_names_each_step_and_no_argument() {
         assert!(log.iter().any(|line| parts.iter().all(|part| line.contains(part))), "{parts:?} in {log:#?}");
     }
     assert!(!["canary", "admin", CO_PASSWORD].iter().any(|word| log.concat().contains(word)), "{log:#?}");
-    let usual = play("info");
-    assert_eq!((&usual.stdout, usual.stderr.lines().collect()), (&logged.stdout, others));
+    // While a member is down, the name of a deleted user cannot be used again.
+    let usual = play("info", &script.replace("canary", "parrot"));
+    let [stdout, stderr] = [usual.stdout, usual.stderr].map(|text| text.replace("parrot", "canary"));
+    assert_eq!((&stdout, stderr.lines().collect()), (&logged.stdout, others));
     let keys = run(kmu(&[utf8(&config)]).env("RUST_LOG", "debug"), "listUsers\n").stderr;
     assert!(keys.contains("command{name=listUsers}") && keys.contains(utf8(&config)), "{keys}");
 }

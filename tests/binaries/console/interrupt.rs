@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
 use serde_json::Value;
@@ -14,7 +14,8 @@ use testutils::process::{PROMPT, Process, console, kmu, utf8, wait_until};
 /// A TCP proxy in front of a server, which can drop the console's requests.
 #[derive(Clone, Default)]
 struct Proxy {
-    drops_next: Arc<AtomicBool>,
+    /// The number of responses after which requests are dropped, or 0 for no limit.
+    responses_left: Arc<AtomicUsize>,
     drops: Arc<AtomicBool>,
     disconnects: Arc<AtomicBool>,
     has_dropped: Arc<AtomicBool>,
@@ -60,8 +61,9 @@ impl Proxy {
         });
         thread::spawn(move || {
             forward(hsm, console, || {
-                let drops = back.drops_next.load(Ordering::SeqCst);
-                back.drops.fetch_or(drops, Ordering::SeqCst);
+                let left =
+                    back.responses_left.update(Ordering::SeqCst, Ordering::SeqCst, |it| it.saturating_sub(1));
+                back.drops.fetch_or(left == 1, Ordering::SeqCst);
                 true
             });
         });
@@ -69,7 +71,12 @@ impl Proxy {
 
     /// Lets the next request through, and drops the ones after its response.
     fn drop_after_next_request(&self) {
-        self.drops_next.store(true, Ordering::SeqCst);
+        self.responses_left.store(1, Ordering::SeqCst);
+    }
+
+    /// Drops the commit of `createUser`, which follows a request for the name's past, and the dry run.
+    fn drop_commit_of_creation(&self) {
+        self.responses_left.store(2, Ordering::SeqCst);
     }
 
     fn drop_all(&self) {
@@ -77,7 +84,7 @@ impl Proxy {
     }
 
     fn restore(&self) {
-        self.drops_next.store(false, Ordering::SeqCst);
+        self.responses_left.store(0, Ordering::SeqCst);
         self.drops.store(false, Ordering::SeqCst);
     }
 
@@ -116,7 +123,7 @@ fn an_interrupted_change_is_reported() {
     console.send(&format!("loginHSM CO admin {CO_PASSWORD}\n"));
     console.send("createUser CU alice crypto12\n");
     console.wait_for("continue(y/n)?");
-    proxy.drop_after_next_request();
+    proxy.drop_commit_of_creation();
     console.send("y\nlistUsers\n");
     proxy.wait_until_dropped();
     console.wait_for_log(COMMITTED);
@@ -175,7 +182,7 @@ fn an_unknown_outcome_is_not_reported_as_no_change() {
     let mut console = cluster.logged_in();
     console.send("createUser CU alice crypto12\n");
     console.wait_for("continue(y/n)?");
-    proxy.drop_after_next_request();
+    proxy.drop_commit_of_creation();
     console.send("y\n");
     proxy.wait_until_dropped();
     console.signal("-TERM");
@@ -194,7 +201,7 @@ fn an_interrupted_change_is_reported_in_json() {
     let mut session = with_debug_log(&cluster, &["--yes", "--output", "json"]);
     session.send(&format!("loginHSM CO admin {CO_PASSWORD}\n"));
     session.wait_for("}\n");
-    proxy.drop_after_next_request();
+    proxy.drop_commit_of_creation();
     session.send("createUser CU alice crypto12\nlistUsers\n");
     proxy.wait_until_dropped();
     session.wait_for_log(COMMITTED);
@@ -240,7 +247,7 @@ fn a_signal_at_the_retry_prompt_reports_the_partial_change() {
     let mut console = cluster.logged_in();
     console.send("createUser CU alice crypto12\n");
     console.wait_for("continue(y/n)?");
-    proxy.drop_after_next_request();
+    proxy.drop_commit_of_creation();
     console.send("y\n");
     console.wait_for("Retry/Ignore/Abort?(R/I/A):");
     console.signal("-TERM");

@@ -30,7 +30,7 @@ fn the_console_as_a_co() {
         ("listUsers", "2 ListUsers"),
         ("info server 0", ""),
         ("getHSMInfo", "2 DescribeHsm"),
-        ("createUser CU carol crypto12", "4 CreateUser"),
+        ("createUser CU carol crypto12", "4 CreateUser, 2 RecallPast"),
         ("changePswd CU carol crypto34", "4 ChangePassword"),
         ("deleteUser CU carol", "4 DeleteUser"),
         ("findAllKeys 3 0", "2 ListKeys"),
@@ -41,7 +41,7 @@ fn the_console_as_a_co() {
             "2 DescribeMutualTls, 4 GetMValue, 2 ListCertificates, 1 ListMembers, 2 PrintKeys, 2 PrintUsers",
         ),
         ("server 0\nsyncUser 3 1", "1 ExtractUser, 1 InsertUser, 1 ListMembers, 1 ListUsers, 2 PrintUsers"),
-        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 PrintUsers"),
+        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 PrintUsers, 2 RecallPast"),
         ("server 0\nsyncHSM 1", "1 ListMembers, 2 PrintKeys, 2 PrintUsers"),
         ("logoutHSM", "2 Logout"),
     ];
@@ -56,7 +56,7 @@ fn the_console_as_a_cu() {
         ("getAttribute 6 3", "2 ReadAttributes"),
         ("shareKey 6 4 1", "2 ListUsers, 4 ShareKey"),
         ("setAttribute 6 3 renamed", "4 SetAttribute"),
-        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 InspectKey"),
+        ("server 0\nsyncKey 6 1", "1 ExtractKey, 1 InsertKey, 2 InspectKey, 1 PrintUsers, 2 RecallPast"),
     ];
     check(cmu, ("loginHSM CU alice crypto12", "1 ListMembers, 2 Login"), &table);
 }
@@ -107,7 +107,7 @@ fn cloudhsm_cli_as_an_admin() {
         ),
         (
             REPLICATE_KEY,
-            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 4 PrintUsers, 2 RecallPast, 2 SearchKeys",
+            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 4 ListUsers, 4 PrintUsers, 4 RecallPast, 2 SearchKeys",
         ),
     ];
     let login = format!("login --username admin --role admin --password {CO_PASSWORD}");
@@ -141,7 +141,7 @@ fn cloudhsm_cli_as_a_crypto_user() {
         ),
         (
             REPLICATE_KEY,
-            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 2 ListUsers, 2 RecallPast, 2 SearchKeys",
+            "2 ExtractKey, 4 InsertKey, 8 InspectKey, 6 ListMembers, 4 ListUsers, 4 RecallPast, 2 SearchKeys",
         ),
         ("key delete --filter attr.label=renamed", "4 DeleteKey, 2 DescribeKey, 4 ListMembers, 2 SearchKeys"),
     ];

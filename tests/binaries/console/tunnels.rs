@@ -144,6 +144,8 @@ fn only_members_without_a_tunnel_are_called_missing() {
         [(&[1, 0][..], &[][..]), (&[0, 1, 2, 3], &[]), (&[0, 1, 3], &[2]), (&[1, 2], &[0, 3])]
     {
         let tunnels = Tunnels::to(&family, hsms);
+        // A deleted user's name is not reused while a member is missing.
+        let lines = &lines.replace("carol", &format!("carol{}", hsms.iter().sum::<usize>()));
         let log = tunnels.play(&[], lines).with_code(if missing.is_empty() { 0 } else { 4 }).stderr;
         assert_eq!(named_in(&family, &log), missing, "{log}");
         assert!(!log.contains("configure --cmu"), "{log}");
@@ -172,7 +174,7 @@ fn each_disabled_tunnel_excuses_one_missed_member() {
     let tunnel = |hsm: usize, enable| entry(([127, 0, 0, 1], tunnels.all[hsm].port).into(), enable);
     let direct = |hsm, enable| entry(address(&family, hsm), enable);
 
-    for (servers, missed, code) in [
+    let cases = [
         (vec![tunnel(0, "yes"), tunnel(1, "no")], &[1][..], 0),
         (vec![tunnel(0, "yes"), tunnel(1, "no"), tunnel(2, "yes"), tunnel(3, "no")], &[1, 3], 0),
         (vec![tunnel(0, "yes"), tunnel(1, "no"), direct(2, "yes"), direct(3, "no")], &[1], 0),
@@ -181,7 +183,10 @@ fn each_disabled_tunnel_excuses_one_missed_member() {
         (vec![tunnel(0, "yes"), tunnel(0, "no")], &[1], 4),
         (vec![tunnel(0, "yes"), direct(2, "yes"), direct(3, "no")], &[1], 4),
         (vec![direct(0, "yes"), tunnel(3, "no")], &[1], 4),
-    ] {
+    ];
+    for (number, (servers, missed, code)) in cases.into_iter().enumerate() {
+        // A deleted user's name is not reused while a member is missing.
+        let lines = &lines.replace("carol", &format!("carol{number}"));
         fs::write(&tunnels.config, json!({ "servers": servers }).to_string()).unwrap();
         let log = tunnels.play(&[], lines).with_code(code).stderr;
         let of_deletion: String =

@@ -64,7 +64,7 @@ impl Rivals {
         users.retain(|(number, _)| members.contains(number) && members.len() == others.len());
         users.iter_mut().for_each(|(_, prints)| prints.users.retain(|user| user.name == "carol"));
         assert!(
-            users.windows(2).all(|pair| pair[0].1 == pair[1].1),
+            users.windows(2).all(|pair| pair[0].1.users == pair[1].1.users),
             "two successful changes left two passwords"
         );
         true
