@@ -50,11 +50,11 @@ fn under_exec_no_installed_file_leads_outside_the_test_cluster() {
              cloudhsm_mgmt_util $CLOUDHSM_CONSOLE_CONFIG -c listUsers",
             true,
         ),
-        ("env -i PATH=$PATH key_mgmt_util singlecmd listUsers", true),
-        ("env -i PATH=$PATH sh -c \"cloudhsm-cli user list; exit\"", true),
+        ("env -i PATH=\"$PATH\" key_mgmt_util singlecmd listUsers", true),
+        ("env -i PATH=\"$PATH\" sh -c \"cloudhsm-cli user list; exit\"", true),
         ("CLOUDHSM_CLUSTER_DIR=$DIR key_mgmt_util singlecmd listUsers", true),
-        ("env -i PATH=$PATH cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
-        (&format!("{install_own} env -i PATH=$PATH key_mgmt_util singlecmd listUsers"), false),
+        ("env -i PATH=\"$PATH\" cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
+        (&format!("{install_own} env -i PATH=\"$PATH\" key_mgmt_util singlecmd listUsers"), false),
         ("cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
         ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\" singlecmd listUsers", false),
         ("key_mgmt_util --dev 1 singlecmd listUsers", false),
@@ -81,7 +81,7 @@ fn a_program_that_outlives_exec_reaches_the_installed_cluster() {
     needs_cover!(OPT);
     let script = r#"configure --cluster "$DIR"; mkfifo begin end
         echo 'read line < begin; key_mgmt_util singlecmd listUsers > end 2>&1' > daemon
-        hsmd exec -- sh -c 'env -i PATH=$PATH sh daemon > /dev/null 2>&1 &'
+        hsmd exec -- sh -c 'env -i PATH="$PATH" sh daemon > /dev/null 2>&1 &'
         echo > begin; cat end"#;
     assert!(with_installation(script).stdout.contains("Number Of Users found 2"));
 }
@@ -93,7 +93,7 @@ fn without_its_variables_check_may_still_change_the_installed_or_named_test_clus
         let script = format!(
             r#"printf 'aws-cloudhsm>%s\n' 'loginHSM CO admin password1' 'deleteUser CU app' > a.transcript
             hsmd exec -- sh -ec 'configure --cluster "$CLOUDHSM_CLUSTER_DIR"
-                env -i PATH=$PATH cloudhsm_mgmt_util check --update --config {config} a.transcript'"#
+                env -i PATH="$PATH" cloudhsm_mgmt_util check --update --config {config} a.transcript'"#
         );
         assert!(with_installation(&script).stdout.contains("deleteUser success"), "{config}");
     }
