@@ -249,13 +249,13 @@ fn choose_method(target: &Path, old: &Metadata, content: &[u8], readers: Readers
         new => new?,
     };
     let mut attributes = Attributes::of(target)?;
-    let has_acl = attributes.acl.take().is_some();
     if readers == Readers::Owner {
         attributes.mode = SECRET_MODE;
+        attributes.acl = None;
     }
-    // A rename would lose the old file's ACL, its other hard links, and whatever the new file cannot be given. In these
-    // cases, the file is overwritten in place, provided that it can be written.
-    let rename_loses_nothing = !has_acl && attributes.give_to(new.as_file(), new.path()) && old.nlink() == 1;
+    // A rename would lose the old file's other hard links, and whatever the new file cannot be given. In these cases,
+    // the file is overwritten in place, provided that it can be written.
+    let rename_loses_nothing = attributes.give_to(new.as_file(), new.path()) && old.nlink() == 1;
     Ok(if rename_loses_nothing || !is_writable { Method::Rename(new) } else { Method::Overwrite })
 }
 
