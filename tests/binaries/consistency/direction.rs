@@ -52,6 +52,30 @@ fn a_source_that_has_missed_a_deletion_is_repaired_and_spreads_nothing() {
 }
 
 #[test]
+fn the_keys_of_a_user_whose_deletion_the_source_has_missed_can_be_removed_or_kept() {
+    for is_kept in [false, true] {
+        let family = Family::start();
+        family.administer(0, "createUser CU carol crypto123\nserver 1\ndeleteUser CU carol").with_code(0);
+        key_tool(&family.config_of(0), "carol", "genSymKey -t 31 -s 32 -l later");
+
+        let log = family.play("compareHSM 0").with_code(4).stderr;
+        let hint = log.lines().find(|line| line.contains("the owner carol first removes")).expect(&log);
+
+        if is_kept {
+            assert!(hint.ends_with("undo the deletion of carol with syncUser from server 0."), "{hint}");
+            family.play("server 0\nsyncUser carol all\nsyncHSM all").with_code(0);
+            assert_eq!(servers_with(&family, "later"), [0, 1, 2, 3]);
+        } else {
+            family.delete_keys(hint);
+            let log = family.play("compareHSM 0").with_code(4).stderr;
+            family.play(&steps(&log, "To repair server 0")).with_code(0);
+            assert!(servers_with(&family, "carol").is_empty());
+        }
+        family.play("compareHSM 0").with_code(0);
+    }
+}
+
+#[test]
 fn the_json_tells_deleted_from_never_got() {
     let family = Family::start();
     key_tool(&family.clusters[0].config(), "alice", "genSymKey -t 31 -s 32 -l later\ndeleteKey -k 6")

@@ -160,7 +160,8 @@ impl Comparison<'_> {
             if !handles.is_empty() {
                 hints.push(format!(
                     "To repair server {0}, the owner {1} first removes {2} with deleteKey in key_mgmt_util, with a \
-                     configuration that lists only server {0}. That tool then reports the other members as missed. If a key is still needed, bring {1} back with syncUser.",
+                     configuration that lists only server {0}. That tool then reports the other members as missed. \
+                     To keep the keys instead, undo the deletion of {1} with syncUser from server {0}.",
                     source.number,
                     owner.word(),
                     self.labels.compact(&Items::Keys(handles))
