@@ -114,13 +114,13 @@ pub(crate) enum FindingKind {
     #[error("{NO_PASSWORD}")]
     NoPassword,
     /// The text names what the line has, such as `a hidden line`.
-    #[error(
-        "{0} needs a test cluster, so nothing was run; leave out --config to get one, or pass --rehearse"
-    )]
+    #[error("{0} needs a test cluster, so nothing was run; leave out --config to get one")]
     NeedsTestCluster(String),
+    #[error("{}, or pass --rehearse", Self::NeedsTestCluster(.0.clone()))]
+    NeedsTestClusterOrRehearsal(String),
     #[error(
         "{}, or remove this line, and run `hsmd fault DIR FAULT` in a shell",
-        Self::NeedsTestCluster("a fault".to_owned())
+        Self::NeedsTestClusterOrRehearsal("a fault".to_owned())
     )]
     FaultOnLastingCluster,
     #[error("this run would be real, so nothing was run; pass --rehearse, or remove this line")]

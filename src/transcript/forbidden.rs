@@ -108,7 +108,7 @@ fn first_forbidden_directive(lines: &[ParsedLine], cluster: ClusterKind) -> Opti
     };
     (1..).zip(lines).find_map(|(number, parsed)| {
         if parsed.source == Source::Hidden && !cluster.is_for_tests() {
-            return Some(FindingKind::NeedsTestCluster("a hidden line".to_owned()).at(number));
+            return Some(FindingKind::NeedsTestClusterOrRehearsal("a hidden line".to_owned()).at(number));
         }
         let line = parsed.prompted().or(parsed.answer()).map_or(parsed.text.as_str(), |(_, typed)| typed);
         if Directive::is_demand(line) && !Needs::Rehearsal.are_met_by(cluster) {
@@ -116,11 +116,17 @@ fn first_forbidden_directive(lines: &[ParsedLine], cluster: ClusterKind) -> Opti
         }
         let directive = parsed.directive().filter(is_forbidden)?;
         let kind = match (directive.needs, directive.impact) {
-            (Needs::Faults, Impact::Deletes) => FindingKind::NeedsTestCluster("a fault".to_owned()),
+            (Needs::Faults, Impact::Deletes) => {
+                FindingKind::NeedsTestClusterOrRehearsal("a fault".to_owned())
+            }
             (Needs::Faults, _) => FindingKind::FaultOnLastingCluster,
             (Needs::Nothing | Needs::TestCluster | Needs::Rehearsal, _) => {
                 let keyword = parsed.text.split_once("#!")?.1.split_whitespace().next()?;
-                FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
+                if directive.is_passed_over_on(ClusterKind::DISPOSABLE) {
+                    FindingKind::NeedsTestClusterOrRehearsal(format!("`#! {keyword}`"))
+                } else {
+                    FindingKind::NeedsTestCluster(format!("`#! {keyword}`"))
+                }
             }
         };
         Some(kind.at(number))

@@ -66,6 +66,7 @@ impl FindingKind {
             | Self::LineBreak(_)
             | Self::NoPassword
             | Self::NeedsTestCluster(_)
+            | Self::NeedsTestClusterOrRehearsal(_)
             | Self::FaultOnLastingCluster
             | Self::NeedsRehearsal
             | Self::ChangesLastingCluster

@@ -193,6 +193,20 @@ fn below_a_failed_login_no_output_is_compared() {
 }
 
 #[test]
+fn a_rehearsal_is_advised_only_for_the_directives_that_it_accepts() {
+    let lasting = Lasting::new();
+    for (directive, code) in [("next user 9", 0), ("sign --officer carol token", 2)] {
+        lasting.write("a.txt", &format!("#! {directive}\nlistUsers\n"));
+        let record = "cloudhsm_mgmt_util record --config cluster a.txt";
+
+        let log = lasting.run(record).with_code(2).stderr;
+        assert!(log.contains("needs a test cluster"), "{log}");
+        assert_eq!(log.contains("--rehearse"), code == 0, "{log}");
+        lasting.run(&format!("{record} --rehearse")).with_code(code);
+    }
+}
+
+#[test]
 fn directives_and_sample_values_are_for_test_clusters_even_if_the_variable_names_the_cluster() {
     let lasting = Lasting::new();
     let listing = fenced("aws-cloudhsm>listUsers");
