@@ -6,7 +6,7 @@
 use super::code::NodeState;
 use super::frame::line;
 use super::stop::finish;
-use super::{Code, CommandOutput};
+use super::{Code, CommandOutput, Stop};
 use crate::tools::sdk3::wrap_digits;
 use protocol::key::KeyHandle;
 use protocol::user::UserId;
@@ -108,6 +108,17 @@ impl Build {
         finish(code, self.returned(call, code) + &self.status(states))
     }
 
+    /// Finishes a command that needs all of these nodes to succeed. `text` comes before the result line.
+    pub(super) fn finish_all(self, text: String, call: &str, states: &[NodeState]) -> CommandOutput {
+        let code = Code::of_all(states);
+        finish(code, text + &self.returned(call, code) + &self.status(states))
+    }
+
+    /// Returns a failure that prints only the result line.
+    pub(super) fn failed(self, call: &str, code: Code) -> Stop {
+        Stop::returned(code, self.returned(call, code))
+    }
+
     /// Formats the output of `sign`. `written` is the message that says whether the signature file was written.
     pub(super) fn signed(self, written: &str, code: Code, states: &[NodeState]) -> String {
         match self {
@@ -130,11 +141,11 @@ impl Build {
         }
     }
 
-    /// Returns the function that formats the new key's line for `importPrivateKey`.
-    pub(super) fn imported(self) -> fn(&[KeyHandle]) -> String {
+    /// Returns the text before the new key's handle for `importPrivateKey`.
+    pub(super) fn imported(self) -> &'static str {
         match self {
-            Self::A => |handles| private_key(handles, "Unwrapped"),
-            Self::B => |handles| private_key(handles, "Imported"),
+            Self::A => "\n\tPrivate Key Unwrapped.  Key Handle: ",
+            Self::B => "\n\tPrivate Key Imported.  Key Handle: ",
         }
     }
 
@@ -205,10 +216,6 @@ impl Build {
             Self::B => wrap_digits(&format!("0x{digits}")),
         }
     }
-}
-
-fn private_key(handles: &[KeyHandle], verb: &str) -> String {
-    handles.iter().map(|handle| line(&format!("Private Key {verb}.  Key Handle: {handle}"))).collect()
 }
 
 fn format_handles(handles: &[KeyHandle], separator: &str) -> String {

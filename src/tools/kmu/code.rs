@@ -107,7 +107,7 @@ impl Code {
 impl From<&ServerError> for Code {
     fn from(failure: &ServerError) -> Self {
         match failure {
-            ServerError::Refused(refusal) => refusal.into(),
+            ServerError::Refused(refusal) => Self::from(*refusal),
             // AWS has no code for an interrupt, and nothing has happened on the node either way.
             ServerError::NotReached(_) | ServerError::Interrupted => Self::UNAVAILABLE,
             ServerError::NoAnswer(_) => Self::UNKNOWN_OUTCOME,
@@ -122,12 +122,6 @@ impl From<Refusal> for Code {
     }
 }
 
-impl From<&Refusal> for Code {
-    fn from(refusal: &Refusal) -> Self {
-        Self(refusal.code())
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::Code;
@@ -136,7 +130,7 @@ mod tests {
     #[test]
     fn every_hsm_error_has_a_message_and_0xdb_has_the_kmu_wording() {
         for refusal in Refusal::ALL.iter().filter(|refusal| **refusal != Refusal::InvalidUserType) {
-            assert_eq!(Code::from(refusal).text(), Some(refusal.text()));
+            assert_eq!(Code::from(*refusal).text(), Some(refusal.text()));
         }
         assert_eq!(Code::from(Refusal::InvalidUserType).text(), Some("HSM Error: Invalid User Type."));
         assert_eq!(Code(0x7777).text(), None);

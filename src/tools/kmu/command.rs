@@ -14,3 +14,10 @@ pub trait Action {
     /// Fails if the command did not complete.
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput;
 }
+
+/// A command that has no arguments to keep is a plain function.
+impl<F: FnOnce(&mut Session<'_>) -> CommandOutput> Action for F {
+    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
+        self(session)
+    }
+}

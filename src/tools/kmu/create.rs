@@ -14,8 +14,29 @@ use protocol::key::KeyHandle;
 pub(super) struct KeyReport {
     /// The name in the result line, such as `CreatePublicKey` for `Cfm3CreatePublicKey returned: 0x00`.
     pub(super) call: &'static str,
-    /// Formats the text after that line, if the key is kept.
-    pub(super) details: fn(&[KeyHandle]) -> String,
+    /// The text after that line, if the key is kept.
+    pub(super) details: Details,
+}
+
+/// The line that shows the handles of new keys.
+#[derive(Clone, Copy)]
+pub(super) enum Details {
+    /// The line of a single key, which has this text before the handle.
+    Key(&'static str),
+    /// The line of a key pair.
+    Pair,
+}
+
+impl Details {
+    fn format(self, handles: &[KeyHandle]) -> String {
+        match (self, handles) {
+            (Self::Key(text), _) => handles.iter().map(|handle| format!("{text}{handle}\n")).collect(),
+            (Self::Pair, [public, private]) => line(&format!(
+                "Cfm3GenerateKeyPair:    public key handle: {public}    private key handle: {private}"
+            )),
+            (Self::Pair, _) => String::new(),
+        }
+    }
 }
 
 /// The conditions for keeping a new key.
@@ -51,7 +72,8 @@ pub(super) fn create<O: Operation>(
     let holders = copies.holders();
     let verdict = conditions.attested.map(|expected| attest(session, &holders, &handles, expected));
     let attested = verdict.map(AttestationVerdict::line).unwrap_or_default();
-    let text = build.returned(call, Code::SUCCESS) + &details(&handles) + &attested + &build.status(&states);
+    let text =
+        build.returned(call, Code::SUCCESS) + &details.format(&handles) + &attested + &build.status(&states);
     // The result line shows success, as AWS's does, because the key exists. The command still fails if a node lacks the
     // key or attestation failed, so that scripts notice.
     match verdict {
@@ -102,11 +124,8 @@ fn creation_error(session: &mut Session<'_>, call: &str, reason: CreateError) ->
             let hint = |(node, _): &NodeState| {
                 format!("If node id {node} did this, findKey lists a key that no other node has")
             };
-            (
-                Code::of_none(&states),
-                build.returned(call, Code::of_none(&states)) + &build.status(&states),
-                in_doubt.map(hint).collect(),
-            )
+            let code = Code::of_none(&states);
+            (code, build.returned(call, code) + &build.status(&states), in_doubt.map(hint).collect())
         }
         CreateError::TooFew { copies, deleted, left } => {
             session.record_copy_errors(&copies);

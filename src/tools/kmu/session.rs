@@ -214,6 +214,13 @@ impl<'a> Session<'a> {
         self.watched(async |cluster| dispatch::holders(cluster, handle).await)
     }
 
+    /// Returns the [`holders`](Self::holders) of a key. If there are none, returns all nodes, so that a request to them
+    /// can show their errors.
+    pub(super) fn holders_or_all(&mut self, handle: KeyHandle) -> Vec<usize> {
+        let holders = self.holders(handle);
+        if holders.is_empty() { self.node_numbers() } else { holders }
+    }
+
     /// Reconnects to the nodes that lost their connection, and prints who has to log in again.
     pub fn reconnect(&mut self) {
         let scope = self.node_numbers();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::attest::{ATTEST, AsExpected};
 use super::create::{Conditions, KeyReport, create};
-use super::{COMMANDS, Code, CommandOutput, Session, Stop, frame};
+use super::{COMMANDS, CommandOutput, Session};
 use crate::tools::Step;
 use crate::tools::advice::length_advice;
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError, split};
@@ -17,7 +17,6 @@ use client::keys::{Minimum, Placement};
 use protocol::Operation;
 use protocol::attribute::Attributes;
 use protocol::key::{self, GenerateKey, KeyClass, KeyHandle, KeySpec, Lifetime};
-use protocol::user::UserId;
 
 pub(super) const LABEL: Argument = Argument::flag("-l", "label", Kind::Text, "Key label")
     .help("label of the key, or of both keys of a pair; at most 128 bytes");
@@ -42,12 +41,7 @@ const MAX_M_VALUE: u8 = 8;
 
 /// The options for a new key of any type.
 pub(super) struct Template {
-    label: String,
-    id: String,
-    extractable: bool,
-    lifetime: Lifetime,
-    shared_with: Vec<UserId>,
-    m_value: u8,
+    key: key::Template,
     minimum: MinimumOptions,
     is_attested: bool,
 }
@@ -60,25 +54,24 @@ impl Template {
         if lifetime == Lifetime::Session && !shared_with.is_empty() {
             return Err(UsageError::Wrong("sharing session keys is not allowed"));
         }
-        Ok(Self {
+        let key = key::Template {
             label: args.optional_value(&LABEL, ParsedArgs::text)?.unwrap_or_default(),
             id: args.optional_value(&ID, ParsedArgs::text)?.unwrap_or_default(),
             extractable: !(args.takes(&NEX) && args.has(&NEX)),
             lifetime,
             shared_with,
             m_value: m_value(declared_option(args, &M_VALUE, ParsedArgs::number)?)?,
-            minimum,
-            is_attested: args.takes(&ATTEST) && args.has(&ATTEST),
-        })
+        };
+        Ok(Self { key, minimum, is_attested: args.takes(&ATTEST) && args.has(&ATTEST) })
     }
 
     /// Sets the label and the ID, unless options have given them.
     pub(super) fn fill_defaults(&mut self, label: String, id: String) {
-        if self.label.is_empty() {
-            self.label = label;
+        if self.key.label.is_empty() {
+            self.key.label = label;
         }
-        if self.id.is_empty() {
-            self.id = id;
+        if self.key.id.is_empty() {
+            self.key.id = id;
         }
     }
 
@@ -104,27 +97,19 @@ impl Template {
         handles: fn(&O::Reply) -> Vec<KeyHandle>,
         report: KeyReport,
     ) -> CommandOutput {
-        let reach = match self.lifetime {
+        let reach = match self.key.lifetime {
             Lifetime::Session => Placement::OneHsm,
             Lifetime::Token => Placement::AllHsms(self.minimum.on(session)),
         };
-        let template = key::Template {
-            label: self.label,
-            id: self.id,
-            extractable: self.extractable,
-            lifetime: self.lifetime,
-            shared_with: self.shared_with,
-            m_value: self.m_value,
-        };
 
-        let expected = template.clone();
+        let expected = self.key.clone();
         let as_expected = |attributes: &Attributes| matches_template(&expected, attributes);
         let attested: Option<AsExpected<'_>> = if self.is_attested { Some(&as_expected) } else { None };
         let conditions = Conditions { reach, attested };
         // If the label or the ID is too long, the HSMs only call the input invalid, so a hint gives the cause.
         let cause = length_advice(&expected.label).or_else(|| length_advice(&expected.id));
 
-        let mut text = create(session, candidates, operation(template), handles, &conditions, report)
+        let mut text = create(session, candidates, operation(self.key), handles, &conditions, report)
             .map_err(|stop| stop.with_cause(session, cause))?;
         // A `-min_srv` above the number of nodes was taken to mean all nodes, so say that all have the key.
         if self.minimum.exceeds_cluster(session) {
@@ -202,21 +187,6 @@ impl MinimumOptions {
 
     fn exceeds_cluster(self, session: &Session<'_>) -> bool {
         self.nodes.is_some_and(|wanted| wanted > session.node_numbers().len())
-    }
-}
-
-/// Rejects a kind of key that no HSM supports, without sending a request.
-pub(super) fn unsupported_key(session: &Session<'_>, call: &str, code: Code) -> CommandOutput {
-    Err(Stop::returned(code, session.build.returned(call, code)))
-}
-
-/// Formats the line that reports a new key pair.
-pub(super) fn pair_details(handles: &[KeyHandle]) -> String {
-    match handles {
-        [public, private] => frame::line(&format!(
-            "Cfm3GenerateKeyPair:    public key handle: {public}    private key handle: {private}"
-        )),
-        _ => String::new(),
     }
 }
 

@@ -11,7 +11,7 @@
 
 use zeroize::Zeroizing;
 
-use super::create::{KeyReport, operation_error};
+use super::create::{Details, KeyReport, operation_error};
 use super::frame::line;
 use super::template::Template;
 use super::{Code, CommandOutput, Session, Stop};
@@ -40,36 +40,52 @@ pub(super) const MECHANISM: Argument =
 /// The number of AES key wrap in [`MECHANISM`].
 const NIST_AES_WRAP: u32 = 4;
 
-/// Checks that [`MECHANISM`], if given, selects AES key wrap.
-pub(super) fn check_aes_wrap(args: &ParsedArgs<'_>) -> Result<(), UsageError> {
-    match args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)? {
-        None | Some(NIST_AES_WRAP) => Ok(()),
-        Some(_) => Err(UsageError::Wrong("Invalid wrapping mechanism specified.")),
-    }
-}
-
 /// A request to export a key in plaintext.
 pub(super) struct Export {
-    pub(super) handle: KeyHandle,
-    pub(super) wrapping: KeyHandle,
+    handle: KeyHandle,
+    wrapping: KeyHandle,
     /// The file with the wrapping key's value, if `-wk` is given.
     pub(super) wrapping_key_file: Option<String>,
     pub(super) out: String,
 }
 
 impl Export {
+    /// Parses the arguments of a command that declares these three for the key, the wrapping key and the output file.
+    pub(super) fn parse(
+        args: &ParsedArgs<'_>,
+        [key, wrapping, out]: [&Argument; 3],
+    ) -> Result<Self, UsageError> {
+        if !matches!(args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)?, None | Some(NIST_AES_WRAP))
+        {
+            return Err(UsageError::Wrong("Invalid wrapping mechanism specified."));
+        }
+        Ok(Self {
+            handle: args.handle(key)?,
+            wrapping: args.handle(wrapping)?,
+            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
+            out: args.text(out)?,
+        })
+    }
+
     /// Exports the key's value, and prints the result line of each step that an HSM performs. The caller writes the
-    /// value to `out`. `key` has the key's attributes, if an HSM has described it.
+    /// value to `out`. The key must have this `class`, which an error calls `class_name`.
     pub(super) fn value(
         &self,
         session: &mut Session<'_>,
-        key: Option<&Attributes>,
+        class: KeyClass,
+        class_name: &str,
     ) -> Result<SecretBytes, Stop> {
+        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
+        let key = attributes(session, self.handle);
+        if key.as_ref().is_some_and(|key| key.class != class) {
+            return Err(Stop::failed(line(&format!("{} is not a {class_name} key", self.handle))));
+        }
+
         session.result.record_origin(Origin::Key(self.handle));
         // An export may use up other users' approvals. Check the file first, so that they are not spent on a key that
         // cannot be written.
         check_writable(&self.out)?;
-        if key.is_none_or(|key| check_replaceable_by(&self.out, key).is_err()) {
+        if key.is_none_or(|key| check_replaceable_by(&self.out, &key).is_err()) {
             check_before_approvals(session, &self.out, &[self.handle, self.wrapping])?;
         }
         if let Some(path) = &self.wrapping_key_file {
@@ -77,15 +93,13 @@ impl Export {
         }
         let local_key = self.wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
 
-        let handle = self.handle;
-        let wrapping = self.wrapping;
         let build = session.build;
         let plaintext_side =
             local_key.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
         let exported = session.core.watched_with_console(async |cluster, console| {
             let report_wrapped =
                 || console.borrow_mut().print(&build.returned("ExportWrapKey", Code::SUCCESS));
-            export_key(cluster, handle, wrapping, plaintext_side, report_wrapped).await
+            export_key(cluster, self.handle, self.wrapping, plaintext_side, report_wrapped).await
         });
 
         match exported {
@@ -144,15 +158,15 @@ pub(super) struct Import {
 }
 
 impl Import {
-    /// Imports the key and, unless it is a session key, copies it to all HSMs. `details` formats the line that shows
-    /// the new key's handle.
-    pub(super) fn run(self, session: &mut Session<'_>, details: fn(&[KeyHandle]) -> String) -> CommandOutput {
+    /// Imports the key and, unless it is a session key, copies it to all HSMs. `details` is the line that shows the
+    /// new key's handle.
+    pub(super) fn run(self, session: &mut Session<'_>, details: Details) -> CommandOutput {
+        let Self { value, class, key_type, wrapping, wrapping_key_file, template } = self;
         session.result.record_origin(Origin::Input);
-        let local_key = self.wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
+        let local_key = wrapping_key_file.as_deref().map(read_wrapping_key).transpose()?;
         let plaintext_side =
             local_key.as_deref().map_or(PlaintextSide::Hsm, |key| PlaintextSide::Caller(key));
-        let value = SecretBytes::new(self.value);
-        let wrapping = self.wrapping;
+        let value = SecretBytes::new(value);
         let wrapped =
             session.watched(async |cluster| wrap_value(cluster, value, wrapping, plaintext_side).await);
         let Wrapped { holders, bytes: wrapped } = match wrapped {
@@ -170,25 +184,23 @@ impl Import {
         session.print(&session.build.returned("ImportTemplate", Code::SUCCESS));
 
         let mechanism = TRANSPORT_MECHANISM;
-        let class = self.class;
-        let key_type = self.key_type;
         let unwrap_request =
             |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags: None, template };
         let report = KeyReport { call: "ImportUnWrapKey", details };
-        self.template.run(session, &holders, unwrap_request, |handle| vec![*handle], report)
+        template.run(session, &holders, unwrap_request, |handle| vec![*handle], report)
     }
 }
 
-/// Runs an operation on the first of `nodes` that can be reached, and returns that node's number and its reply. Success
-/// prints nothing, and a failure contains the result line of `call`.
+/// Runs an operation on the first of `nodes` that can be reached, and returns its reply. Success prints nothing, and a
+/// failure contains the result line of `call`.
 pub(super) fn quiet_step<O: Operation>(
     session: &mut Session<'_>,
     call: &str,
     nodes: &[usize],
     operation: O,
-) -> Result<(usize, O::Reply), Stop> {
+) -> Result<O::Reply, Stop> {
     let done = session.watched(async |cluster| send_to_first(cluster, nodes, operation).await);
-    done.map_err(|reason| operation_error(session, call, &reason))
+    done.map(|(_, reply)| reply).map_err(|reason| operation_error(session, call, &reason))
 }
 
 /// Returns a key's attributes, if any HSM lets the user read them. The command goes on in either case, so no error is
@@ -215,11 +227,16 @@ fn read_wrapping_key(path: &str) -> Result<Zeroizing<Vec<u8>>, Stop> {
 
 /// Reads a key's value from a file.
 pub(super) fn read_key_value(path: &str) -> Result<Zeroizing<Vec<u8>>, Stop> {
-    read(path, MAX_VALUE).map(Zeroizing::new).map_err(|reason| read_error(path, &reason))
+    read_file(path, MAX_VALUE).map(Zeroizing::new)
 }
 
 /// The maximum size of a key value file, in bytes.
 const MAX_VALUE: u64 = 4096;
+
+/// Reads a command's input file, which may have at most `limit` bytes.
+pub(super) fn read_file(path: &str, limit: u64) -> Result<Vec<u8>, Stop> {
+    read(path, limit).map_err(|reason| read_error(path, &reason))
+}
 
 pub(super) fn read_error(path: &str, reason: &dyn std::fmt::Display) -> Stop {
     Stop::failed(line(&format!("Failed to read from the file \"{path}\": {reason}")))

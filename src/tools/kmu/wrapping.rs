@@ -5,10 +5,9 @@
 
 use super::frame::line;
 use super::stop::Stop;
-use super::transport::read_error;
+use super::transport::read_file;
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, UsageError};
 use crate::ui::hex;
-use files::read;
 use protocol::key::Hash;
 use protocol::wrapping::{Gcm, TagLength, WrapMechanism};
 
@@ -144,7 +143,7 @@ impl WrapOptions {
 
     fn gcm(&self) -> Result<Gcm, Stop> {
         let aad = match &self.aad_file {
-            Some(path) => read(path, MAX_AAD).map_err(|reason| read_error(path, &reason))?,
+            Some(path) => read_file(path, MAX_AAD)?,
             None => Vec::new(),
         };
         Ok(Gcm { aad, tag: self.tag.unwrap_or_default() })

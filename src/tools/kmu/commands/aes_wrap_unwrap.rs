@@ -8,13 +8,13 @@ use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::transport::{
     check_before_approvals, check_distinct, check_no_private_key, check_writable, nodes_with, quiet_step,
-    read_error, unwrap_for_caller, write_output,
+    read_file, unwrap_for_caller, write_output,
 };
 use crate::tools::kmu::wrapping::DEFAULT_IV;
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
-use files::{Content, exists, read};
+use files::{Content, exists};
 use protocol::SecretBytes;
 use protocol::key::KeyHandle;
 use protocol::wrap::{WrapHost, WrappedBytes};
@@ -117,9 +117,7 @@ impl Action for AesWrapUnwrap {
 
         let out = self.out.as_deref().unwrap_or_else(|| self.mode.default_file());
         let warning = iv_warning(self.iv.as_deref())?;
-        let input = read(&self.file, self.mode.max_input_bytes())
-            .map(Zeroizing::new)
-            .map_err(|reason| read_error(&self.file, &reason))?;
+        let input = Zeroizing::new(read_file(&self.file, self.mode.max_input_bytes())?);
         // The command may use up other users' approvals. Check the file first, so that they are not spent on a result
         // that cannot be written.
         check_writable(out)?;
@@ -167,7 +165,7 @@ impl AesWrapUnwrap {
         match self.mode {
             Mode::Wrap => {
                 let wrap = WrapHost { wrapping, mechanism, data: SecretBytes::new(input) };
-                let (_, wrapped) = quiet_step(session, self.mode.call(), &nodes, wrap)?;
+                let wrapped = quiet_step(session, self.mode.call(), &nodes, wrap)?;
                 Ok(Zeroizing::new(wrapped.bytes))
             }
             Mode::Unwrap => {

@@ -1,11 +1,8 @@
 //! The `exSymKey` command of `key_mgmt_util` (KMU), which writes a symmetric key's value to a file in plaintext.
 
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
-use crate::tools::kmu::frame::line;
-use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::transport::{
-    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_output,
-};
+use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::transport::{Export, MECHANISM, WRAPPING_KEY_FILE, write_output};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use files::Content;
 use protocol::key::KeyClass;
@@ -24,15 +21,7 @@ token for service 5 (USE_KEY).",
     example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
     successor: Successor::NO_PLAINTEXT_EXPORT,
     permission: Some(Permission::of::<WrapKey>()),
-    build: |args| {
-        check_aes_wrap(args)?;
-        Ok(Box::new(ExSymKey(Export {
-            handle: args.handle(&KEY)?,
-            wrapping: args.handle(&WRAPPING)?,
-            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
-            out: args.text(&OUT)?,
-        })))
-    },
+    build: |args| Ok(Box::new(ExSymKey(Export::parse(args, [&KEY, &WRAPPING, &OUT])?))),
 };
 
 const KEY: Argument = Argument::flag("-k", "key-to-export", Kind::Handle, "Handle of key to export")
@@ -47,12 +36,7 @@ struct ExSymKey(Export);
 impl Action for ExSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self(export) = *self;
-        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
-        let key_attributes = attributes(session, export.handle);
-        if key_attributes.as_ref().is_some_and(|attributes| attributes.class != KeyClass::Secret) {
-            return Err(Stop::failed(line(&format!("{} is not a symmetric key", export.handle))));
-        }
-        let value = export.value(session, key_attributes.as_ref())?;
+        let value = export.value(session, KeyClass::Secret, "symmetric")?;
         write_output(&export.out, value.expose(), Content::Secret)?;
         // Without `-wk`, the HSM has decrypted the key, and AWS's KMU prints an extra empty line after that step's
         // result.

@@ -1,7 +1,7 @@
 //! The `exit` command, which ends the session.
 
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 
 pub(super) static COMMAND: Command = Command {
     name: "exit",
@@ -12,13 +12,9 @@ pub(super) static COMMAND: Command = Command {
     example: "exit",
     successor: Successor::Is("quit"),
     permission: None,
-    build: |_| Ok(Box::new(Exit)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct Exit;
-
-impl Action for Exit {
-    fn run(self: Box<Self>, _: &mut Session<'_>) -> CommandOutput {
-        Err(Stop::Quit)
-    }
+fn run(_: &mut Session<'_>) -> CommandOutput {
+    Err(Stop::Quit)
 }

@@ -1,11 +1,8 @@
 //! The `exportPrivateKey` command, which writes a private key to a file in plaintext.
 
-use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
-use crate::tools::kmu::frame::line;
-use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::transport::{
-    Export, MECHANISM, WRAPPING_KEY_FILE, attributes, check_aes_wrap, write_output,
-};
+use crate::tools::grammar::{Argument, Kind, Permission};
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::transport::{Export, MECHANISM, WRAPPING_KEY_FILE, write_output};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use files::Content;
 use protocol::key::KeyClass;
@@ -24,15 +21,7 @@ token for service 5 (USE_KEY).",
     example: "exportPrivateKey -k 15 -w 16 -out exportKey.pem",
     successor: Successor::NO_PLAINTEXT_EXPORT,
     permission: Some(Permission::of::<WrapKey>()),
-    build: |args| {
-        check_aes_wrap(args)?;
-        Ok(Box::new(ExportPrivateKey(Export {
-            handle: args.handle(&KEY)?,
-            wrapping: args.handle(&WRAPPING)?,
-            wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
-            out: args.text(&OUT)?,
-        })))
-    },
+    build: |args| Ok(Box::new(ExportPrivateKey(Export::parse(args, [&KEY, &WRAPPING, &OUT])?))),
 };
 
 const KEY: Argument = Argument::flag("-k", "private-key-handle", Kind::Handle, "Handle of key to export")
@@ -48,12 +37,7 @@ struct ExportPrivateKey(Export);
 impl Action for ExportPrivateKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self(export) = *self;
-        // If no HSM describes the key, the export goes ahead, so that the HSM's own error is shown.
-        let key_attributes = attributes(session, export.handle);
-        if key_attributes.as_ref().is_some_and(|attributes| attributes.class != KeyClass::Private) {
-            return Err(Stop::failed(line(&format!("{} is not a private key", export.handle))));
-        }
-        let value = export.value(session, key_attributes.as_ref())?;
+        let value = export.value(session, KeyClass::Private, "private")?;
         write_output(
             &export.out,
             key_file::encode("PRIVATE KEY", value.expose()).as_bytes(),

@@ -1,7 +1,7 @@
 //! The `exportPubKey` command, which writes a public key to a file.
 
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
-use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::transport::{check_writable, write_output};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
@@ -42,8 +42,7 @@ impl Action for ExportPubKey {
         check_writable(&self.out)?;
         // Any node's response will do, because they all hold the same key.
         let reply = session.first_reply(ReadPublicKey { handle: self.handle });
-        let PublicKeyInfo(der) =
-            reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+        let PublicKeyInfo(der) = reply.map_err(|code| session.build.failed(CALL, code))?;
         write_output(&self.out, key_file::encode("PUBLIC KEY", &der).as_bytes(), Content::Public)?;
         let message = format!("\nPEM formatted public key is written to {}\n", self.out);
         Ok(message + &session.build.returned(CALL, Code::SUCCESS))

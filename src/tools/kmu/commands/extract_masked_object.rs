@@ -42,8 +42,7 @@ impl Action for ExtractMaskedObject {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // The masked object from any HSM will do, because they all hold the same key.
         let reply = session.first_reply(ExtractKey { handle: self.handle });
-        let MaskedObject(object) =
-            reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
+        let MaskedObject(object) = reply.map_err(|code| session.build.failed(CALL, code))?;
         write(&self.file, &object, Content::WrappedKey).map_err(|reason| {
             let failed = "\n\tFailed to write masked object to a file. \n";
             Stop::failed(failed.to_owned() + &line(&format!("{}: {reason}", self.file)))

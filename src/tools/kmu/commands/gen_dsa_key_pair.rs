@@ -2,11 +2,9 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::attest::ATTEST;
-use crate::tools::kmu::create::KeyReport;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
-};
+use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::key::{GenerateKey, KeySpec};
 
@@ -36,7 +34,7 @@ struct GenDsaKeyPair {
 impl Action for GenDsaKeyPair {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         // For DSA, every sample of AWS's output has a colon after the call's name: `Cfm3GenerateKeyPair: returned`.
-        let report = KeyReport { call: "GenerateKeyPair:", details: pair_details };
+        let report = KeyReport { call: "GenerateKeyPair:", details: Details::Pair };
         self.template.generate(session, KeySpec::Dsa { bits: self.bits }, report)
     }
 }

@@ -2,12 +2,10 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::attest::ATTEST;
-use crate::tools::kmu::create::KeyReport;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::curves::CURVES;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
-};
+use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use client::dispatch::logged_in_first;
 use protocol::Refusal;
@@ -47,7 +45,7 @@ impl Action for GenEccKeyPair {
             Some((_, _, Some(curve))) => self.template.generate(
                 session,
                 KeySpec::Ec(*curve),
-                KeyReport { call: CALL, details: pair_details },
+                KeyReport { call: CALL, details: Details::Pair },
             ),
             Some((_, _, None)) => Err(unsupported_curve(session)),
             None => Err(Stop::Failed(format!("\n\tError: Invalid EC Curve ID.\n{}", format_curve_list()))),
@@ -61,11 +59,8 @@ impl Action for GenEccKeyPair {
 /// as unavailable. AWS's guide says of this: "This does not typically indicate a problem with the HSMs".
 fn unsupported_curve(session: &Session<'_>) -> Stop {
     let node_state = logged_in_first(&session.cluster).first().map(|node| (*node, Code::UNAVAILABLE));
-    Stop::returned(
-        Refusal::PolicyViolation.into(),
-        session.build.returned(CALL, Refusal::PolicyViolation.into())
-            + &session.build.status(node_state.as_slice()),
-    )
+    let code = Refusal::PolicyViolation.into();
+    Stop::returned(code, session.build.returned(CALL, code) + &session.build.status(node_state.as_slice()))
 }
 
 fn format_curve_list() -> String {

@@ -3,10 +3,8 @@
 use crate::tools::grammar::{Argument, Kind, PROMPT, ParsedArgs};
 use crate::tools::kmu::attest::ATTEST;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
-};
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
+use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 use protocol::Refusal;
 
 pub(super) static COMMAND: Command = Command {
@@ -27,7 +25,7 @@ Deriving a key from a password is not allowed in FIPS mode, so this command alwa
         args.optional_value(&PASSWORD, ParsedArgs::text)?;
         args.text(&SALT)?;
         Template::parse(args)?;
-        Ok(Box::new(GenPbeKey))
+        Ok(Box::new(run))
     },
 };
 
@@ -38,10 +36,6 @@ const PASSWORD: Argument = Argument::flag("-p", "password", Kind::Password, "Pas
     .or(&[PROMPT]);
 const SALT: Argument = Argument::flag("-s", "salt", Kind::Text, "Salt").help("salt");
 
-struct GenPbeKey;
-
-impl Action for GenPbeKey {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        unsupported_key(session, "GeneratePBEKey", Refusal::PolicyViolation.into())
-    }
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    Err(session.build.failed("GeneratePBEKey", Refusal::PolicyViolation.into()))
 }

@@ -4,12 +4,10 @@ use std::ops::RangeInclusive;
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::attest::ATTEST;
-use crate::tools::kmu::create::KeyReport;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, pair_details,
-};
+use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor, page};
 use protocol::key::{GenerateKey, KeySpec};
 
@@ -60,7 +58,7 @@ impl Action for GenRsaKeyPair {
             (2048 | 3072 | 4096, STANDARD_EXPONENT) => KeySpec::Rsa { bits },
             _ => KeySpec::RsaWithExponent { bits, exponent },
         };
-        self.template.generate(session, spec, KeyReport { call: "GenerateKeyPair", details: pair_details })
+        self.template.generate(session, spec, KeyReport { call: "GenerateKeyPair", details: Details::Pair })
     }
 }
 

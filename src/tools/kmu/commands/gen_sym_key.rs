@@ -2,15 +2,12 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::attest::ATTEST;
-use crate::tools::kmu::create::KeyReport;
-use crate::tools::kmu::frame::line;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::template::{
-    ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS, unsupported_key,
-};
+use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use protocol::Refusal;
-use protocol::key::{GenerateKey, KeyHandle, KeySpec};
+use protocol::key::{GenerateKey, KeySpec};
 
 pub(super) static COMMAND: Command = Command {
     name: "genSymKey",
@@ -66,19 +63,15 @@ impl Action for GenSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match self.kind {
             RequestedKey::Supported(spec) => {
+                let details = Details::Key("\n\tSymmetric Key Created.  Key Handle: ");
                 self.template.generate(session, spec, KeyReport { call: CALL, details })
             }
             RequestedKey::TripleDesOfWrongSize => {
-                unsupported_key(session, CALL, Refusal::PolicyViolation.into())
+                Err(session.build.failed(CALL, Refusal::PolicyViolation.into()))
             }
             RequestedKey::Rc4 => {
                 Err(Stop::failed("\n RC4 is not allowed in FIPS mode\n\n Current FIPS mode: 00000002\n"))
             }
         }
     }
-}
-
-/// Formats the line that shows the new key's handle.
-fn details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| line(&format!("Symmetric Key Created.  Key Handle: {handle}"))).collect()
 }

@@ -61,7 +61,7 @@ impl Action for GetAttribute {
         session.result.record_origin(Origin::Key(self.handle));
         let reply = session.first_reply(ReadAttributes { handle: self.handle });
         let build = session.build;
-        let failed = |code| Stop::returned(code, build.returned(CALL, code));
+        let failed = |code| build.failed(CALL, code);
         let attributes = reply.map_err(failed)?;
         let dump =
             dump(build, &attributes, self.number).ok_or_else(|| failed(Refusal::InvalidInput.into()))?;

@@ -3,7 +3,7 @@
 //! A fake PEM file looks like a private key, but holds the key's handle in place of its secret numbers.
 
 use crate::tools::grammar::{Argument, Kind, Permission};
-use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::transport::{check_writable, write_error, write_output};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use files::Content;
@@ -40,7 +40,7 @@ impl Action for GetCaviumPrivKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         check_writable(&self.out)?;
         let reply = session.first_reply(ReadAttributes { handle: self.handle });
-        let failed = |code| Stop::returned(code, session.build.returned(COMMAND.name, code));
+        let failed = |code| session.build.failed(COMMAND.name, code);
         let attributes = reply.map_err(failed)?;
         let text = match fake_pem::encode(self.handle, &attributes) {
             Some(text) if attributes.class == KeyClass::Private => text,

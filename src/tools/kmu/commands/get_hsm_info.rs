@@ -2,8 +2,8 @@
 
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
-use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 use crate::tools::sdk3::hsm_info;
 use protocol::device::DescribeHsm;
 
@@ -16,25 +16,16 @@ pub(super) static COMMAND: Command = Command {
     example: "getHSMInfo",
     successor: Successor::Is("cluster hsm-info"),
     permission: Some(Permission::of::<DescribeHsm>()),
-    build: |_| Ok(Box::new(GetHsmInfo)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct GetHsmInfo;
-
-impl Action for GetHsmInfo {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let responses = session.execute(&session.node_numbers(), DescribeHsm);
-        let mut text = String::new();
-        for (node, hsm) in &responses {
-            if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {
-                text.push_str(&format!(
-                    "\n{}",
-                    hsm_info(&format!("Node {node}"), hsm, server.cluster_type())
-                ));
-            }
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    let responses = session.execute(&session.node_numbers(), DescribeHsm);
+    let mut text = String::new();
+    for (node, hsm) in &responses {
+        if let (Ok(hsm), Some(server)) = (hsm, session.cluster.servers().get(*node)) {
+            text.push_str(&format!("\n{}", hsm_info(&format!("Node {node}"), hsm, server.cluster_type())));
         }
-        let states = states(&responses);
-        let code = Code::of_all(&states);
-        finish(code, text + &session.build.returned("GetHSMInfo", code) + &session.build.status(&states))
     }
+    session.build.finish_all(text, "GetHSMInfo", &states(&responses))
 }

@@ -1,7 +1,7 @@
 //! The `getKeyInfo` command, which shows a key's owner, the users it is shared with, and the approvals that it needs.
 
 use crate::tools::grammar::{Argument, Kind, Permission};
-use crate::tools::kmu::stop::{CommandOutput, Stop};
+use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::{Action, Build, Code, Command, Intent, Session, Successor};
 use protocol::key::{DescribeKey, KeyDescription, KeyHandle};
 
@@ -27,7 +27,7 @@ struct GetKeyInfo {
 impl Action for GetKeyInfo {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let reply = session.first_reply(DescribeKey { handle: self.handle });
-        let key = reply.map_err(|code| Stop::returned(code, session.build.returned("GetKey", code)))?;
+        let key = reply.map_err(|code| session.build.failed("GetKey", code))?;
         Ok(session.build.returned("GetKey", Code::SUCCESS) + &format_key_info(session.build, &key))
     }
 }

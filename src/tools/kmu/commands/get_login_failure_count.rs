@@ -3,7 +3,7 @@
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
-use crate::tools::kmu::stop::{CommandOutput, finish};
+use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use protocol::user::{ListUsers, UserRow, UserType};
 
@@ -40,24 +40,16 @@ impl Action for GetLoginFailureCount {
         let responses = session.execute(&session.node_numbers(), ListUsers);
         let mut states = states(&responses);
         let mut counts = String::new();
+        let is_requested =
+            |user: &&UserRow| user.user_type == self.user_type && user.name.eq_ignore_ascii_case(&self.name);
         for ((_, code), (node, users)) in states.iter_mut().zip(&responses) {
             let Ok(users) = users else { continue };
-            match users.iter().find(|user| self.is_requested_user(user)) {
+            match users.iter().find(is_requested) {
                 Some(user) => counts
                     .push_str(&line(&format!("Node id {node} Login failure count: {}", user.login_failures))),
                 None => *code = Code::NO_SUCH_USER,
             }
         }
-        let code = Code::of_all(&states);
-        finish(
-            code,
-            counts + &session.build.returned("GetLoginFailureCount", code) + &session.build.status(&states),
-        )
-    }
-}
-
-impl GetLoginFailureCount {
-    fn is_requested_user(&self, user: &UserRow) -> bool {
-        user.user_type == self.user_type && user.name.eq_ignore_ascii_case(&self.name)
+        session.build.finish_all(counts, "GetLoginFailureCount", &states)
     }
 }

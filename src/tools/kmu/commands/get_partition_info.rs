@@ -2,8 +2,8 @@
 
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::states;
-use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
 use protocol::device::{DescribePartition, PartitionDescription};
 
@@ -17,32 +17,23 @@ Shows each HSM's policies, and its current and maximum numbers of users, keys an
     example: "getPartitionInfo",
     successor: Successor::NO_SINGLE_SERVER,
     permission: Some(Permission::of::<DescribePartition>()),
-    build: |_| Ok(Box::new(GetPartitionInfo)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct GetPartitionInfo;
-
-impl Action for GetPartitionInfo {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let responses = session.execute(&session.node_numbers(), DescribePartition);
-        // Other programs' sessions are counted too, so record that the number after this label may differ between runs.
-        session.result.record_measurement("SessionCount");
-        let mut text = String::new();
-        for (node, partition) in &responses {
-            if let Ok(partition) = partition {
-                text.push_str(&format!(
-                    "\n\t\t*** Node {node} Partition Info ***\n\n{}",
-                    format_partition(partition)
-                ));
-            }
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    let responses = session.execute(&session.node_numbers(), DescribePartition);
+    // Other programs' sessions are counted too, so record that the number after this label may differ between runs.
+    session.result.record_measurement("SessionCount");
+    let mut text = String::new();
+    for (node, partition) in &responses {
+        if let Ok(partition) = partition {
+            text.push_str(&format!(
+                "\n\t\t*** Node {node} Partition Info ***\n\n{}",
+                format_partition(partition)
+            ));
         }
-        let states = states(&responses);
-        let code = Code::of_all(&states);
-        finish(
-            code,
-            text + &session.build.returned("GetPartitionInfo", code) + &session.build.status(&states),
-        )
     }
+    session.build.finish_all(text, "GetPartitionInfo", &states(&responses))
 }
 
 fn format_partition(partition: &PartitionDescription) -> String {

@@ -5,8 +5,8 @@
 
 use crate::signing::token_file::{self, WriteTokensError};
 use crate::tools::grammar::{Argument, Kind, Permission, UsageError};
-use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop, finish};
+use crate::tools::kmu::transport::write_error;
 use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, Successor};
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -51,9 +51,7 @@ const CALL: &str = "GetToken";
 impl Action for GetToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let Self { service, key, file } = *self;
-        let cannot_write = |reason: WriteTokensError| {
-            Stop::failed(line(&format!("Failed to write to the file \"{file}\": {reason}")))
-        };
+        let cannot_write = |reason: WriteTokensError| write_error(&file, &reason);
         // Check the file first, so that the HSMs do not issue tokens that cannot be saved.
         token_file::must_be_free(&file, session.node_numbers().len()).map_err(cannot_write)?;
 

@@ -4,7 +4,7 @@
 
 use crate::tools::grammar::{Argument, Group, HELP, Need};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, COMMANDS, Command, Intent, Session, Successor};
+use crate::tools::kmu::{COMMANDS, Command, Intent, Session, Successor};
 
 pub(in crate::tools::kmu) static COMMAND: Command = Command {
     name: "help",
@@ -15,15 +15,11 @@ pub(in crate::tools::kmu) static COMMAND: Command = Command {
     example: "help",
     successor: Successor::Is("help"),
     permission: None,
-    build: |_| Ok(Box::new(Help)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct Help;
-
-impl Action for Help {
-    fn run(self: Box<Self>, _: &mut Session<'_>) -> CommandOutput {
-        Ok(list())
-    }
+fn run(_: &mut Session<'_>) -> CommandOutput {
+    Ok(list())
 }
 
 const HEADER: &str = "

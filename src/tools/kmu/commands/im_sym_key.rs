@@ -2,6 +2,7 @@
 
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::attest::ATTEST;
+use crate::tools::kmu::create::Details;
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template, USERS};
@@ -84,6 +85,7 @@ impl Action for ImSymKey {
             return Err(stop.with_cause(session, is_hexadecimal.then(|| NEEDS_BYTES.to_owned())));
         }
         let class = KeyClass::Secret;
+        let details = Details::Key("\n\tSymmetric Key Unwrapped.  Key Handle: ");
         Import { value, class, key_type, wrapping, wrapping_key_file, template }.run(session, details)
     }
 }
@@ -97,9 +99,4 @@ fn is_valid_length(key_type: KeyType, length: usize) -> bool {
         KeyType::GenericSecret => (1..=3584).contains(&length),
         KeyType::Rsa | KeyType::Ec | KeyType::Dsa | KeyType::MlDsa => false,
     }
-}
-
-/// Formats the line that shows the new key's handle.
-fn details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| line(&format!("Symmetric Key Unwrapped.  Key Handle: {handle}"))).collect()
 }

@@ -2,6 +2,7 @@
 
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use crate::tools::kmu::attest::ATTEST;
+use crate::tools::kmu::create::Details;
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, SESSION, TIMEOUT, Template, USERS};
 use crate::tools::kmu::transport::{Import, WRAPPING_KEY_FILE, read_error};
@@ -65,8 +66,7 @@ impl Action for ImportPrivateKey {
         session.result.record_measurement("BER encoded key length is");
         session.print(&format!("BER encoded key length is {}\n", value.len()));
         let class = KeyClass::Private;
-        let format_new_handle = session.build.imported();
-        Import { value, class, key_type, wrapping, wrapping_key_file, template }
-            .run(session, format_new_handle)
+        let details = Details::Key(session.build.imported());
+        Import { value, class, key_type, wrapping, wrapping_key_file, template }.run(session, details)
     }
 }

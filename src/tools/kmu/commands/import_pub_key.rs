@@ -1,7 +1,7 @@
 //! The `importPubKey` command, which imports a public key from a PEM file.
 
 use crate::tools::grammar::{Argument, Kind, Permission};
-use crate::tools::kmu::create::KeyReport;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::stop::CommandOutput;
 use crate::tools::kmu::template::{ID, LABEL, MINIMUM, SESSION, TIMEOUT, Template};
 use crate::tools::kmu::transport::read_error;
@@ -9,7 +9,7 @@ use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
 use client::dispatch::logged_in_first;
 use key_file::{UnsupportedKeyError, public_key};
-use protocol::key::{self, CreatePublicKey, KeyHandle, PublicKeyInfo};
+use protocol::key::{self, CreatePublicKey, PublicKeyInfo};
 
 pub(super) static COMMAND: Command = Command {
     name: "importPubKey",
@@ -44,16 +44,11 @@ impl Action for ImportPubKey {
             id: template.id,
             lifetime: template.lifetime,
         };
-        let report = KeyReport { call: "CreatePublicKey", details };
+        let report = KeyReport { call: "CreatePublicKey", details: Details::Key("\nPublic Key Handle: ") };
         let candidates = logged_in_first(&session.cluster);
         let output = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
         output.map_err(|stop| {
             stop.with_cause(session, unsupported.map(|unsupported| format!("{}: {unsupported}", self.file)))
         })
     }
-}
-
-/// Formats the line that shows the new key's handle.
-fn details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| format!("\nPublic Key Handle: {handle}\n")).collect()
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::tools::grammar::{Argument, Kind, Permission};
-use crate::tools::kmu::create::{Conditions, KeyReport, create};
+use crate::tools::kmu::create::{Conditions, Details, KeyReport, create};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{MINIMUM, MinimumOptions, TIMEOUT};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
@@ -64,7 +64,7 @@ impl Action for InsertMaskedObject {
         let insert =
             InsertKey { object, place: HandleChoice::NewHandle(withdrawn), existing: OnConflict::Compare };
         let conditions = Conditions { reach, attested: None };
-        let report = KeyReport { call: "InsertMaskedObject", details };
+        let report = KeyReport { call: "InsertMaskedObject", details: Details::Key("\tNew Key Handle: ") };
         let output = create(session, &candidates, insert, new_handle, &conditions, report);
         let is_created = session.result.effects.iter().any(|effect| matches!(effect, Effect::KeyCreated(_)));
         match (&session.refused, left_out) {
@@ -107,9 +107,4 @@ fn left_out(
 
 fn new_handle(inserted: &InsertOutcome<KeyHandle>) -> Vec<KeyHandle> {
     vec![*inserted.id()]
-}
-
-/// Formats the line that shows the new key's handle.
-fn details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| format!("\tNew Key Handle: {handle}\n")).collect()
 }

@@ -48,9 +48,7 @@ impl Action for IsValidKeyHandlefile {
             Ok(key) if key.class == KeyClass::Private && reference.matches(&key) => {
                 Ok(format!("\nInput file has key handle: {handle}\n"))
             }
-            Err(code) if !invalid_handle_codes.contains(&code) => {
-                Err(Stop::returned(code, session.build.returned("FindKey", code)))
-            }
+            Err(code) if !invalid_handle_codes.contains(&code) => Err(session.build.failed("FindKey", code)),
             Ok(_) | Err(_) => Err(Stop::failed(format!("\nInput file has invalid key handle: {handle}\n"))),
         }
     }

@@ -1,7 +1,7 @@
 //! The `listAttributes` command of `key_mgmt_util` (KMU), which shows the names and numbers of key attributes.
 
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 use protocol::attribute::Attribute;
 
 pub(super) static COMMAND: Command = Command {
@@ -13,18 +13,13 @@ pub(super) static COMMAND: Command = Command {
     example: "listAttributes",
     successor: Successor::Gone("`key list --verbose` shows attributes by name"),
     permission: None,
-    build: |_| Ok(Box::new(ListAttributes)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct ListAttributes;
-
-impl Action for ListAttributes {
-    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
-        let lines =
-            LISTED.map(|attribute| format!("      {:<32}= {}\n", attribute.name(), attribute.number()));
-        let header = "\nFollowing are the possible attribute values for getAttributes:\n\n";
-        Ok(format!("{header}{}", lines.concat()))
-    }
+fn run(_session: &mut Session<'_>) -> CommandOutput {
+    let lines = LISTED.map(|attribute| format!("      {:<32}= {}\n", attribute.name(), attribute.number()));
+    let header = "\nFollowing are the possible attribute values for getAttributes:\n\n";
+    Ok(format!("{header}{}", lines.concat()))
 }
 
 /// The attributes that AWS's KMU lists, in its order.

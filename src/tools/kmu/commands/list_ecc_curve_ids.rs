@@ -2,7 +2,7 @@
 
 use crate::tools::kmu::curves::CURVES;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 
 pub(super) static COMMAND: Command = Command {
     name: "listECCCurveIds",
@@ -15,16 +15,12 @@ contacted.",
     example: "listECCCurveIds",
     successor: Successor::Gone("curves are selected by name; see `key generate-asymmetric-pair ec --help`"),
     permission: None,
-    build: |_| Ok(Box::new(ListEccCurveIds)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct ListEccCurveIds;
-
-impl Action for ListEccCurveIds {
-    fn run(self: Box<Self>, _session: &mut Session<'_>) -> CommandOutput {
-        let curves = CURVES.iter().map(|(number, name, _)| format!("      {name:<32}= {number}\n"));
-        Ok(format!("{HEADER}{}", curves.collect::<String>()))
-    }
+fn run(_session: &mut Session<'_>) -> CommandOutput {
+    let curves = CURVES.iter().map(|(number, name, _)| format!("      {name:<32}= {number}\n"));
+    Ok(format!("{HEADER}{}", curves.collect::<String>()))
 }
 
 const HEADER: &str = "

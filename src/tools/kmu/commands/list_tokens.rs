@@ -7,9 +7,9 @@ use crate::tools::grammar::Permission;
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::session::states;
 use crate::tools::kmu::stop::{CommandOutput, finish};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
+use crate::tools::kmu::{Code, Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
-use protocol::quorum::{self, TokenRow};
+use protocol::quorum::{ListTokens, TokenRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listTokens",
@@ -19,28 +19,23 @@ pub(super) static COMMAND: Command = Command {
     description: "Lists the tokens of each HSM, how long they are valid, and who has approved them.",
     example: "listTokens",
     successor: Successor::Is("quorum token-sign list"),
-    permission: Some(Permission::of::<quorum::ListTokens>()),
-    build: |_| Ok(Box::new(ListTokens)),
+    permission: Some(Permission::of::<ListTokens>()),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct ListTokens;
-
-impl Action for ListTokens {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        // A token's remaining time counts down, so record that the number after this label may differ between runs.
-        session.result.record_measurement("Token Validity");
-        let responses = session.execute(&session.node_numbers(), quorum::ListTokens);
-        let states = states(&responses);
-        let tokens: Vec<_> =
-            responses.into_iter().filter_map(|(_, response)| response.ok()).flatten().collect();
-        let code = Code::of_all(&states);
-        let mut text = session.build.returned("ListTokens", code);
-        tokens.iter().for_each(|token| text.push_str(&format_token(token)));
-        if tokens.is_empty() {
-            text.push_str(&line("no tokens found"));
-        }
-        finish(code, text + &session.build.status(&states))
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    // A token's remaining time counts down, so record that the number after this label may differ between runs.
+    session.result.record_measurement("Token Validity");
+    let responses = session.execute(&session.node_numbers(), ListTokens);
+    let states = states(&responses);
+    let tokens: Vec<_> = responses.into_iter().filter_map(|(_, response)| response.ok()).flatten().collect();
+    let code = Code::of_all(&states);
+    let mut text = session.build.returned("ListTokens", code);
+    tokens.iter().for_each(|token| text.push_str(&format_token(token)));
+    if tokens.is_empty() {
+        text.push_str(&line("no tokens found"));
     }
+    finish(code, text + &session.build.status(&states))
 }
 
 fn format_token(token: &TokenRow) -> String {

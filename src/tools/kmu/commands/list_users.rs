@@ -1,10 +1,10 @@
 //! The `listUsers` command, which shows the users of one HSM.
 
 use crate::tools::grammar::Permission;
-use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
+use crate::tools::kmu::stop::CommandOutput;
+use crate::tools::kmu::{Code, Command, Intent, Session, Successor};
 use crate::ui::sanitize::shown;
-use protocol::user::{self, UserRow};
+use protocol::user::{ListUsers, UserRow};
 
 pub(super) static COMMAND: Command = Command {
     name: "listUsers",
@@ -14,21 +14,17 @@ pub(super) static COMMAND: Command = Command {
     description: "Shows the users of the first HSM that responds.",
     example: "listUsers",
     successor: Successor::Is("user list"),
-    permission: Some(Permission::of::<user::ListUsers>()),
-    build: |_| Ok(Box::new(ListUsers)),
+    permission: Some(Permission::of::<ListUsers>()),
+    build: |_| Ok(Box::new(run)),
 };
-
-struct ListUsers;
 
 /// The call of AWS's library that the command's result line names.
 const CALL: &str = "ListUsers";
 
-impl Action for ListUsers {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let reply = session.first_reply(user::ListUsers);
-        let users = reply.map_err(|code| Stop::returned(code, session.build.returned(CALL, code)))?;
-        Ok(format_user_table(&users) + &session.build.returned(CALL, Code::SUCCESS))
-    }
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    let reply = session.first_reply(ListUsers);
+    let users = reply.map_err(|code| session.build.failed(CALL, code))?;
+    Ok(format_user_table(&users) + &session.build.returned(CALL, Code::SUCCESS))
 }
 
 const HEADER: &str =

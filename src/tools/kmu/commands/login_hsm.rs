@@ -79,10 +79,7 @@ impl Action for LoginHsm {
         // This tool is normally for crypto users (CUs) only. The HSMs also let other users log in, such as a crypto
         // officer, so the tool has to check the type itself.
         if !session.logins.include(self.user_type) {
-            return Err(Stop::returned(
-                Code::INVALID_USER_TYPE,
-                session.build.returned(CALL, Code::INVALID_USER_TYPE),
-            ));
+            return Err(session.build.failed(CALL, Code::INVALID_USER_TYPE));
         }
         let password = match (self.password, self.variable) {
             (Some(password), _) => password,

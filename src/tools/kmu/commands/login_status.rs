@@ -2,8 +2,8 @@
 
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
-use protocol::user::UserType;
+use crate::tools::kmu::{Command, Intent, Session, Successor};
+use client::cluster::Server;
 
 pub(super) static COMMAND: Command = Command {
     name: "loginStatus",
@@ -14,20 +14,13 @@ pub(super) static COMMAND: Command = Command {
     example: "loginStatus",
     successor: Successor::Gone("with several clusters, the prompt shows the logged-in user"),
     permission: None,
-    build: |_| Ok(Box::new(LoginStatus)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct LoginStatus;
-
-impl Action for LoginStatus {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        Ok(line(&format!("{} has logged-in", logged_in_user_type(session))))
-    }
-}
-
-fn logged_in_user_type(session: &Session<'_>) -> String {
+fn run(session: &mut Session<'_>) -> CommandOutput {
     // The record of a disconnected server still has the login of its lost connection, so only connected servers count.
     let mut connected = session.cluster.servers().iter().filter(|server| server.is_connected());
-    let user_type: Option<UserType> = connected.find_map(|server| server.login().map(|who| who.user_type));
-    user_type.map_or_else(|| "No user".to_owned(), |user_type| user_type.to_string())
+    let login = connected.find_map(Server::login);
+    let user_type = login.map_or_else(|| "No user".to_owned(), |who| who.user_type.to_string());
+    Ok(line(&format!("{user_type} has logged-in")))
 }

@@ -3,7 +3,7 @@
 use crate::tools::grammar::Permission;
 use crate::tools::kmu::session::{any_success, states};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
+use crate::tools::kmu::{Command, Intent, Session, Successor};
 use client::login::log_out;
 use protocol::session::Logout;
 
@@ -16,16 +16,12 @@ pub(super) static COMMAND: Command = Command {
     example: "logoutHSM",
     successor: Successor::Is("logout"),
     permission: Some(Permission::of::<Logout>()),
-    build: |_| Ok(Box::new(LogoutHsm)),
+    build: |_| Ok(Box::new(run)),
 };
 
-struct LogoutHsm;
-
-impl Action for LogoutHsm {
-    fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
-        let node_numbers = session.node_numbers();
-        let responses = session.call_client(&node_numbers, log_out);
-        let code = any_success(&responses);
-        session.build.finish("LogoutHSM", code, &states(&responses))
-    }
+fn run(session: &mut Session<'_>) -> CommandOutput {
+    let node_numbers = session.node_numbers();
+    let responses = session.call_client(&node_numbers, log_out);
+    let code = any_success(&responses);
+    session.build.finish("LogoutHSM", code, &states(&responses))
 }

@@ -5,7 +5,7 @@
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::session::{Refused, states};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::{Action, Code, Command, Intent, NodeState, Session, Successor, create};
+use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor, create};
 use crate::ui::{Input, InputKind};
 use client::keys::copy_to_others;
 use protocol::attribute::{self, Attribute, Value};
@@ -49,7 +49,11 @@ impl Action for SetAttribute {
         };
         let value = prompt_for_flag(session)?;
         let request = attribute::SetAttribute { handle: self.handle, attribute, value: Value::Byte(value) };
-        let mut states = set_on_holders(session, request);
+        let nodes = session.holders_or_all(self.handle);
+        let mut states = match session.change(&nodes, request) {
+            Ok(responses) => states(&responses),
+            Err(Refused(node_states)) => node_states,
+        };
         let changed_node = states.iter().find(|(_, code)| *code == Code::SUCCESS).map(|(node, _)| *node);
         // The key is now a token key on one node. Like a new token key, it has to be copied to all others.
         if let Some(holder) = changed_node {
@@ -59,18 +63,6 @@ impl Action for SetAttribute {
             states = create::states(&copies);
         }
         session.build.finish(CALL, Code::of_all(&states), &states)
-    }
-}
-
-/// Sets the attribute on the nodes (HSMs) that have the key, and returns each node's result. If no node has the key,
-/// all nodes get the request, so that their errors can be shown.
-fn set_on_holders(session: &mut Session<'_>, request: attribute::SetAttribute) -> Vec<NodeState> {
-    let node_numbers = session.node_numbers();
-    let holders = session.holders(request.handle);
-    let nodes = if holders.is_empty() { node_numbers } else { holders };
-    match session.change(&nodes, request) {
-        Ok(responses) => states(&responses),
-        Err(Refused(node_states)) => node_states,
     }
 }
 

@@ -59,10 +59,7 @@ impl Action for Sign {
         // Record what the signature depends on: the key and, for some schemes, randomness.
         session.result.record_signing(mechanism.scheme, self.handle);
         let operation = key::Sign { handle: self.handle, mechanism, hash };
-        // The request goes to the HSMs that have the key. If none has it, all get the request, so that their errors can
-        // be shown.
-        let holders = session.holders(self.handle);
-        let nodes = if holders.is_empty() { session.node_numbers() } else { holders };
+        let nodes = session.holders_or_all(self.handle);
 
         // Signing uses up an approved token on each HSM, if the key needs approvals. That must happen on every HSM or
         // on none, so the request is sent as a change, which is made only if no HSM rejects it.

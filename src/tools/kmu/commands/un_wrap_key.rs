@@ -2,19 +2,17 @@
 
 use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission, UsageError};
 use crate::tools::kmu::attest::ATTEST;
-use crate::tools::kmu::create::KeyReport;
+use crate::tools::kmu::create::{Details, KeyReport};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::stop::{CommandOutput, Stop};
 use crate::tools::kmu::template::{ID, LABEL, M_VALUE, MINIMUM, NEX, SESSION, TIMEOUT, Template, USERS};
-use crate::tools::kmu::transport::{nodes_with, read_error};
+use crate::tools::kmu::transport::{nodes_with, read_error, read_file};
 use crate::tools::kmu::wrapping::{AAD, HASH, IV, MECHANISM, NO_HEADER, TAG_SIZE, WrapOptions, parse_choice};
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
 use crate::tools::outcome::Origin;
-use files::read;
-use protocol::flags::Flags;
 use protocol::key::{KeyClass, KeyHandle, KeyType};
 use protocol::wrap::{UnwrapKey, WrappedBytes};
-use protocol::wrapped_file::{WrappedFile, WrappedFileError};
+use protocol::wrapped_file::{Header, WrappedFile, WrappedFileError};
 use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
@@ -102,15 +100,12 @@ impl FileFormat {
 /// The maximum size of a wrapped key file, in bytes.
 const MAX_FILE: u64 = 128 * 1024;
 
-/// The wrapped bytes, and the description of the key to create from them.
-struct WrappedKey {
-    mechanism: WrapMechanism,
-    wrapped: WrappedBytes,
-    class: KeyClass,
-    key_type: KeyType,
-    /// The key's permitted uses from the header, or `None` for the defaults of its type.
-    flags: Option<Flags>,
-}
+const REPORT: KeyReport =
+    KeyReport { call: "UnWrapKey", details: Details::Key("\n\tKey Unwrapped.  Key Handle: ") };
+
+/// The report for a file without a header. AWS's guide then shows one space after the period, and not two.
+const BARE_REPORT: KeyReport =
+    KeyReport { call: "Cfm2UnWrapWithTemplate3", details: Details::Key("\n\tKey Unwrapped. Key Handle: ") };
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
@@ -123,45 +118,30 @@ impl Action for UnWrapKey {
             FileFormat::WithHeader => {
                 let WrappedFile { header, wrapped } =
                     WrappedFile::decode(&bytes).map_err(|reason| header_error(&file, reason))?;
-                let mechanism = options.for_header(&header.mechanism)?;
-                session.id_from_file = Some(header.id.clone());
-                template.fill_defaults(header.label, header.id);
-                let class = header.class;
-                let key_type = header.key_type;
-                let flags = Some(header.flags);
-                let wrapped = WrappedBytes { bytes: wrapped, iv: header.iv };
-                let key = WrappedKey { mechanism, wrapped, class, key_type, flags };
-                key.create(session, &nodes, wrapping, template, KeyReport { call: "UnWrapKey", details })
+                let Header { mechanism, iv, class, key_type, label, id, flags } = header;
+                let mechanism = options.for_header(&mechanism)?;
+                session.id_from_file = Some(id.clone());
+                template.fill_defaults(label, id);
+                let wrapped = WrappedBytes { bytes: wrapped, iv };
+                let flags = Some(flags);
+                let request =
+                    |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
+                template.run(session, &nodes, request, |handle| vec![*handle], REPORT)
             }
             FileFormat::Bare { class, key_type, iv_file } => {
                 let mechanism = options.selected()?;
                 let wrapped = WrappedBytes { bytes, iv: read_iv(&mechanism, iv_file.as_deref())? };
-                let key = WrappedKey { mechanism, wrapped, class, key_type, flags: None };
+                // Without flags, the key gets the default uses of its type.
+                let flags = None;
+                let request =
+                    |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
                 session.print(&session.build.returned("CreateUnwrapTemplate2", Code::SUCCESS));
-                let report = KeyReport { call: "Cfm2UnWrapWithTemplate3", details: bare_details };
-                let output = key.create(session, &nodes, wrapping, template, report);
+                let output = template.run(session, &nodes, request, |handle| vec![*handle], BARE_REPORT);
                 // AWS's KMU prints no empty line between the result lines of `CreateUnwrapTemplate2` and of the
                 // unwrapping.
                 output.map(|text| text.trim_start_matches('\n').to_owned())
             }
         }
-    }
-}
-
-impl WrappedKey {
-    /// Has one of `nodes` unwrap the key. Unless it is a session key, it is then copied to the other HSMs.
-    fn create(
-        self,
-        session: &mut Session<'_>,
-        nodes: &[usize],
-        wrapping: KeyHandle,
-        template: Template,
-        report: KeyReport,
-    ) -> CommandOutput {
-        let Self { mechanism, wrapped, class, key_type, flags } = self;
-        let unwrap_request =
-            |template| UnwrapKey { wrapping, mechanism, wrapped, class, key_type, flags, template };
-        template.run(session, nodes, unwrap_request, |handle| vec![*handle], report)
     }
 }
 
@@ -185,17 +165,3 @@ fn read_iv(mechanism: &WrapMechanism, file: Option<&str>) -> Result<Vec<u8>, Sto
 
 /// The maximum size of an IV file, in bytes.
 const MAX_IV: u64 = 64;
-
-fn read_file(path: &str, limit: u64) -> Result<Vec<u8>, Stop> {
-    read(path, limit).map_err(|reason| read_error(path, &reason))
-}
-
-/// Formats the line that shows the new key's handle.
-fn details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| line(&format!("Key Unwrapped.  Key Handle: {handle}"))).collect()
-}
-
-/// Like [`details`], but for a file without a header. AWS's guide then shows one space after the period, and not two.
-fn bare_details(handles: &[KeyHandle]) -> String {
-    handles.iter().map(|handle| line(&format!("Key Unwrapped. Key Handle: {handle}"))).collect()
-}

@@ -4,9 +4,8 @@ use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
 use crate::tools::kmu::frame::line;
 use crate::tools::kmu::signing::{MECHANISM, checked_mechanism, hash, mechanism};
 use crate::tools::kmu::stop::{CommandOutput, Stop};
-use crate::tools::kmu::transport::read_error;
+use crate::tools::kmu::transport::read_file;
 use crate::tools::kmu::{Action, Code, Command, Intent, Session, Successor};
-use files::read;
 use protocol::Refusal;
 use protocol::key::{KeyHandle, SignMechanism, Verify as Operation};
 
@@ -57,8 +56,7 @@ impl Action for Verify {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         let mechanism = checked_mechanism(session, self.mechanism, self.handle)?;
         let hash = hash(&self.file, mechanism.hash)?;
-        let signature =
-            read(&self.signature, MAX_SIGNATURE).map_err(|reason| read_error(&self.signature, &reason))?;
+        let signature = read_file(&self.signature, MAX_SIGNATURE)?;
         // Any node's response will do, because they all hold the same key.
         let verify = Operation { handle: self.handle, mechanism, hash, signature };
         match session.first_reply(verify) {
@@ -68,7 +66,7 @@ impl Action for Verify {
                 let code_line = format!("Cfm3{CALL} returned: 0x{:02x}", code.0);
                 Err(Stop::returned(code, line(&code_line) + &line(code.meaning())))
             }
-            Err(code) => Err(Stop::returned(code, session.build.returned(CALL, code))),
+            Err(code) => Err(session.build.failed(CALL, code)),
         }
     }
 }

@@ -103,7 +103,7 @@ impl Action for WrapKey {
         // Record what the wrapped bytes depend on: the two keys and, for some mechanisms, randomness.
         session.result.record_wrapping(&mechanism, [handle, wrapping]);
         let wrap = Operation { handle, wrapping, mechanism: mechanism.clone() };
-        let (_, wrapped) = quiet_step(session, CALL, &nodes, wrap)?;
+        let wrapped = quiet_step(session, CALL, &nodes, wrap)?;
         let may_be_private = key_attributes.as_ref().is_none_or(|key| key.class == KeyClass::Private);
         if may_be_private {
             // A private key's DER is shorter if one of its numbers happens to be short. Record that the length in the
@@ -112,7 +112,12 @@ impl Action for WrapKey {
         }
 
         let content = match (&self.format, key_attributes) {
-            (FileFormat::Bare { iv_file }, _) => save_iv_separately(wrapped, iv_file.as_deref())?,
+            (FileFormat::Bare { iv_file }, _) => {
+                if let Some(path) = iv_file {
+                    write_output(path, &wrapped.iv, Content::WrappedKey)?;
+                }
+                wrapped.bytes
+            }
             (FileFormat::WithHeader, Some(key)) => encode_with_header(mechanism, key, wrapped)?,
             (FileFormat::WithHeader, None) => {
                 return Err(Stop::failed(line("No HSM described the key; the wrapped key is not written")));
@@ -156,17 +161,6 @@ impl WrapKey {
             (FileFormat::Bare { iv_file: None } | FileFormat::WithHeader, _) => Ok(()),
         }
     }
-}
-
-/// Writes the IV to `iv_file`, if one is given, and returns the wrapped bytes, which are all that a bare file contains.
-fn save_iv_separately(
-    WrappedBytes { bytes, iv }: WrappedBytes,
-    iv_file: Option<&str>,
-) -> Result<Vec<u8>, Stop> {
-    if let Some(path) = iv_file {
-        write_output(path, &iv, Content::WrappedKey)?;
-    }
-    Ok(bytes)
 }
 
 fn encode_with_header(
