@@ -122,11 +122,6 @@ impl AuthData {
         Ok(files::write(path, &text, Content::Public)?)
     }
 
-    /// Returns all digests with their signatures, and fails if a signature is missing.
-    fn signed(&self) -> Result<SignedDigests, AuthDataError> {
-        self.data.iter().map(HsmDigest::signed).collect::<Result<_, _>>().map(SignedDigests)
-    }
-
     /// Returns the digests that have a signature. A user without a second factor signs none.
     ///
     /// # Errors
@@ -146,7 +141,9 @@ impl AuthData {
         if self.public_key.trim().is_empty() {
             return Err(AuthDataError::NoPublicKey);
         }
-        Ok(NewSecondFactor { public_key: public_key::parse(&self.public_key)?, signed: self.signed()? })
+        let public_key = public_key::parse(&self.public_key)?;
+        let signed = self.data.iter().map(HsmDigest::signed).collect::<Result<_, _>>()?;
+        Ok(NewSecondFactor { public_key, signed: SignedDigests(signed) })
     }
 }
 

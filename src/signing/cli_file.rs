@@ -101,14 +101,10 @@ impl DigestFile {
         save_to_sign(path, &Self { version: VERSION.to_owned(), tokens: digests.map(value).collect() })
     }
 
-    pub(crate) fn load(path: &str) -> Result<Self, CliFileError> {
-        load(path)
-    }
-
-    /// Returns the signed digests.
-    pub(crate) fn signed(&self) -> Result<SignedDigests, CliFileError> {
+    /// Reads a file, and returns the signed digests.
+    pub(crate) fn signed(path: &str) -> Result<SignedDigests, CliFileError> {
         let signed = |value: &SignedValue| Ok((value.digest()?, decode("signed", &value.signed)?));
-        self.tokens.iter().map(signed).collect::<Result<_, _>>().map(SignedDigests)
+        load::<Self>(path)?.tokens.iter().map(signed).collect::<Result<_, _>>().map(SignedDigests)
     }
 }
 

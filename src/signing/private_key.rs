@@ -5,7 +5,6 @@ use aws_lc_rs::digest::{Digest, SHA256};
 use aws_lc_rs::encoding::{AsDer, PublicKeyX509Der};
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{KeyPair, RSA_PKCS1_SHA256, RsaKeyPair};
-use pem::{EncodeConfig, LineEnding, Pem};
 use pkcs8::EncryptedPrivateKeyInfoRef;
 use zeroize::Zeroizing;
 
@@ -172,8 +171,7 @@ impl PrivateKey {
     ///
     /// Fails if the cryptographic library fails.
     pub fn public_pem(&self) -> Result<String, PrivateKeyError> {
-        let lines = EncodeConfig::new().set_line_ending(LineEnding::LF);
-        Ok(pem::encode_config(&Pem::new(self.label, self.public_der()?), lines))
+        Ok(key_file::encode(self.label, &self.public_der()?).to_string())
     }
 
     /// Returns the DER-encoded SubjectPublicKeyInfo.

@@ -41,25 +41,19 @@ pub(super) fn submit(session: &mut Session<'_>, path: &str) -> Result<(), CliErr
         let name = approval.username.clone();
         let user_type = approver_role.user_type();
         let approve = ApproveToken { tokens, user_type, name, signature: approval.signature()? };
+        let approver = format!("{} {}", role(user_type), approval.username);
         session.wait(async |cluster| cluster.approve(approve).await).map_err(|error| match error {
-            Error::Refused(refusal) => approval_error(refusal, &approval.username, role(user_type)),
+            Error::Refused(Refusal::SignatureInvalid) => {
+                CliError(format!("InvalidQuorumSignature: the signature of {approver} does not verify"))
+            }
+            Error::Refused(refusal) => CliError(format!(
+                "Invalid username-signature pair for quorum authorization: {approver}: {}",
+                CliError::from(refusal)
+            )),
             other => other.into(),
         })?;
     }
     check_approval_count(session, &tokens)
-}
-
-/// Returns the error for an approver's signature that an HSM has refused.
-fn approval_error(refusal: Refusal, name: &str, role: &str) -> CliError {
-    let CliError(reason) = refusal.into();
-    match refusal {
-        Refusal::SignatureInvalid => {
-            CliError(format!("InvalidQuorumSignature: the signature of {role} {name} does not verify"))
-        }
-        _ => CliError(format!(
-            "Invalid username-signature pair for quorum authorization: {role} {name}: {reason}"
-        )),
-    }
 }
 
 /// Fails if a token has too few approvals on the HSM that issued it. `tokens` has the encoded tokens of all HSMs.

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::mtls::Mtls;
 use super::password;
-use super::response::{CliError, CliResult, success};
+use super::response::{CliError, CliResult, success, success_with};
 use super::session::Session;
 use super::user::check_password;
 use crate::tools::advice::NO_SETUP_HINT;
@@ -39,10 +39,6 @@ impl Command {
             Self::HsmInfo => Intent::Read,
             Self::Mtls(mtls) => mtls.intent(),
         }
-    }
-
-    pub(super) fn is_public(&self) -> bool {
-        if let Self::Mtls(mtls) = self { mtls.is_public() } else { true }
     }
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
@@ -105,11 +101,6 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
 }
 
 #[derive(Serialize)]
-struct Hsms {
-    hsms: Vec<Hsm>,
-}
-
-#[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct Hsm {
     vendor: &'static str,
@@ -127,7 +118,7 @@ struct Hsm {
 fn hsm_info(session: &mut Session<'_>) -> CliResult {
     let hsms = session.send_to_all(DescribeHsm)?;
     let cluster_type = session.run(async |cluster| Ok(cluster.cluster_type()))?;
-    success(Hsms { hsms: hsms.into_iter().map(|(_, hsm)| Hsm::new(hsm, cluster_type)).collect() })
+    success_with("hsms", Vec::from_iter(hsms.into_iter().map(|(_, hsm)| Hsm::new(hsm, cluster_type))))
 }
 
 impl Hsm {

@@ -1,7 +1,7 @@
 //! `crypto sign` and `crypto verify`.
 //!
 //! Both commands have the same mechanisms as subcommands. The type parameter `T` holds the options that only one
-//! command has: it is `SignOptions` or `VerifyOptions`.
+//! command has: it is `ApprovalOption` or `VerifyOptions`.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::approval::ApprovalOption;
 use super::key::{Condition, HashFunction, Mgf, read_bytes, reference};
-use super::response::{CliError, CliResult, success};
+use super::response::{CliError, CliResult, success, success_with};
 use super::session::Session;
 use client::ops::{LoadedKey, SignatureAlgorithm};
 use protocol::Refusal;
@@ -22,7 +22,7 @@ use protocol::key::{Hash, MAX_MESSAGE, SignScheme};
 pub enum Command {
     /// Sign with a private key
     #[command(subcommand)]
-    Sign(Mechanism<SignOptions>),
+    Sign(Mechanism<ApprovalOption>),
     /// Verify a signature with a public key
     #[command(subcommand)]
     Verify(Mechanism<VerifyOptions>),
@@ -158,12 +158,6 @@ enum MlDsaData {
 }
 
 #[derive(Args)]
-pub struct SignOptions {
-    #[command(flatten)]
-    approval_option: ApprovalOption,
-}
-
-#[derive(Args)]
 pub struct VerifyOptions {
     /// File to read the signature from
     #[arg(long, required_unless_present = "signature", conflicts_with = "signature", value_hint = ValueHint::FilePath)]
@@ -189,11 +183,6 @@ struct Signed {
     signature: String,
 }
 
-#[derive(Serialize)]
-struct Verified {
-    message: &'static str,
-}
-
 impl Command {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         session.connect()?;
@@ -214,41 +203,32 @@ struct SignatureInput {
 impl<T: Args> Mechanism<T> {
     /// Checks the options and reads the data. Also returns the options that are only for signing or for verifying.
     fn parse(self) -> Result<(SignatureInput, T), CliError> {
-        let (input, (algorithm, data), operation) = match self {
+        Ok(match self {
             Self::Ecdsa(Hashed { input, hashing, operation }) => {
-                let algorithm_and_data = hashing.read_data(&input, SignScheme::Ecdsa)?;
-                (input, algorithm_and_data, operation)
+                (input.read_hashed(&hashing, SignScheme::Ecdsa)?, operation)
             }
             Self::RsaPkcs(Hashed { input, hashing, operation }) => {
-                let algorithm_and_data = hashing.read_data(&input, SignScheme::RsaPkcs)?;
-                (input, algorithm_and_data, operation)
+                (input.read_hashed(&hashing, SignScheme::RsaPkcs)?, operation)
             }
             Self::RsaPkcsPss(Pss { input, hashing, mgf, salt_length, operation }) => {
                 mgf.matching_hash(hashing.hash_function)?;
-                let algorithm_and_data =
-                    hashing.read_data(&input, SignScheme::RsaPssWithSalt(salt_length))?;
-                (input, algorithm_and_data, operation)
+                (input.read_hashed(&hashing, SignScheme::RsaPssWithSalt(salt_length))?, operation)
             }
             Self::Ed25519(Pure { input, operation }) => {
-                let algorithm_and_data = input.read_message(SignScheme::Ed25519, "ed25519ph signs")?;
-                (input, algorithm_and_data, operation)
+                (input.read_message(SignScheme::Ed25519, "ed25519ph signs")?, operation)
             }
             Self::Ed25519ph(Prehashed { input, hash_function: Sha512::Sha512, data_type, operation }) => {
                 let hashing = Hashing { hash_function: HashFunction::Sha512, data_type };
-                let algorithm_and_data = hashing.read_data(&input, SignScheme::Ed25519ph)?;
-                (input, algorithm_and_data, operation)
+                (input.read_hashed(&hashing, SignScheme::Ed25519ph)?, operation)
             }
             Self::MlDsa(MlDsa { input, hash_function: Shake256::Shake256, data_type, operation }) => {
-                let algorithm_and_data = match data_type {
-                    MlDsaData::Raw => {
-                        input.read_message(SignScheme::MlDsa, "--data-type external-mu is for")?
-                    }
-                    MlDsaData::ExternalMu => (SignatureAlgorithm::Raw(SignScheme::MlDsaMu), input.read_mu()?),
+                let input = match data_type {
+                    MlDsaData::Raw => input.read_message(SignScheme::MlDsa, "--data-type external-mu is for"),
+                    MlDsaData::ExternalMu => input.read_mu(),
                 };
-                (input, algorithm_and_data, operation)
+                (input?, operation)
             }
-        };
-        Ok((SignatureInput { key_filter: input.key_filter, algorithm, data }, operation))
+        })
     }
 }
 
@@ -259,11 +239,7 @@ impl Input {
 
     /// Reads a message that is sent to an HSM unhashed, which limits its length. The error for a longer message ends
     /// with `alternative` and "longer data", as in "ed25519ph signs longer data".
-    fn read_message(
-        &self,
-        scheme: SignScheme,
-        alternative: &str,
-    ) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
+    fn read_message(self, scheme: SignScheme, alternative: &str) -> Result<SignatureInput, CliError> {
         let data = self.read()?;
         if data.len() > MAX_MESSAGE {
             let length = data.len();
@@ -271,47 +247,42 @@ impl Input {
                 "The data has {length} bytes, and an HSM takes {MAX_MESSAGE}; {alternative} longer data"
             )));
         }
-        Ok((SignatureAlgorithm::Raw(scheme), data))
+        Ok(SignatureInput { key_filter: self.key_filter, algorithm: SignatureAlgorithm::Raw(scheme), data })
     }
 
-    fn read_mu(&self) -> Result<Vec<u8>, CliError> {
-        let mu = self.read()?;
-        if mu.len() == MU_LENGTH {
-            Ok(mu)
-        } else {
-            Err(CliError(format!("µ has 64 bytes, not {}", mu.len())))
+    fn read_mu(self) -> Result<SignatureInput, CliError> {
+        let data = self.read()?;
+        if data.len() != MU_LENGTH {
+            return Err(CliError(format!("µ has 64 bytes, not {}", data.len())));
         }
+        let algorithm = SignatureAlgorithm::Raw(SignScheme::MlDsaMu);
+        Ok(SignatureInput { key_filter: self.key_filter, algorithm, data })
     }
-}
 
-impl Hashing {
     /// Reads a message or its digest, and returns it with the matching algorithm.
-    fn read_data(
-        &self,
-        input: &Input,
-        scheme: SignScheme,
-    ) -> Result<(SignatureAlgorithm, Vec<u8>), CliError> {
-        let data = input.read()?;
-        let hash = Hash::from(self.hash_function);
-        match (self.data_type, scheme) {
-            (DataType::Raw, _) => Ok((SignatureAlgorithm::Hashed(scheme, hash), data)),
+    fn read_hashed(self, hashing: &Hashing, scheme: SignScheme) -> Result<SignatureInput, CliError> {
+        let data = self.read()?;
+        let hash = Hash::from(hashing.hash_function);
+        let algorithm = match (hashing.data_type, scheme) {
+            (DataType::Raw, _) => SignatureAlgorithm::Hashed(scheme, hash),
             // For this scheme the data is a whole DigestInfo, which already names the hash function.
-            (DataType::Digest, SignScheme::RsaPkcs) => Ok((SignatureAlgorithm::Raw(scheme), data)),
+            (DataType::Digest, SignScheme::RsaPkcs) => SignatureAlgorithm::Raw(scheme),
             (DataType::Digest, _) if data.len() == hash.bytes() => {
-                Ok((SignatureAlgorithm::Prehashed(scheme, hash), data))
+                SignatureAlgorithm::Prehashed(scheme, hash)
             }
-            (DataType::Digest, _) => Err(CliError(format!(
-                "A digest of this hash function has {} bytes, not {}",
-                hash.bytes(),
-                data.len()
-            ))),
-        }
+            (DataType::Digest, _) => {
+                let (wanted, given) = (hash.bytes(), data.len());
+                return Err(CliError(format!(
+                    "A digest of this hash function has {wanted} bytes, not {given}"
+                )));
+            }
+        };
+        Ok(SignatureInput { key_filter: self.key_filter, algorithm, data })
     }
 }
 
-fn sign(session: &mut Session<'_>, mechanism: Mechanism<SignOptions>) -> CliResult {
-    let (SignatureInput { key_filter, algorithm, data }, SignOptions { approval_option }) =
-        mechanism.parse()?;
+fn sign(session: &mut Session<'_>, mechanism: Mechanism<ApprovalOption>) -> CliResult {
+    let (SignatureInput { key_filter, algorithm, data }, approval_option) = mechanism.parse()?;
     let key = load_key(session, &key_filter)?;
     warn_of_bare_digest(session, algorithm, &data);
     approval_option.submit(session)?;
@@ -338,7 +309,7 @@ fn verify(session: &mut Session<'_>, mechanism: Mechanism<VerifyOptions>) -> Cli
         .run_with_messages(&[(Refusal::BadSignature, "Signature verification failed")], async |cluster| {
             cluster.verify(key.verifier(algorithm)?, &data, &signature).await
         })?;
-    success(Verified { message: "Signature verified successfully" })
+    success_with("message", "Signature verified successfully")
 }
 
 /// Warns if `rsa-pkcs --data-type digest` has been given anything but a DigestInfo. The data is padded as it is, so a

@@ -110,7 +110,7 @@ impl Login {
             Some(SecondFactor::MfaTokenSign { token }) => {
                 let about = (Purpose::Login, self.role.user_type(), self.username.as_str());
                 let file = token_file::prompt_for_signatures(session, &token, about)?;
-                Some(DigestFile::load(&file)?.signed()?)
+                Some(DigestFile::signed(&file)?)
             }
         };
         session.result.record_user_effect(Effect::LoggedIn, self.role.user_type(), &self.username, &password);
@@ -161,18 +161,15 @@ impl Session<'_> {
         let pin_name = format!("{prefix}CLOUDHSM_PIN");
         let is_from_page = self.variables.iter().any(|(name, _)| *name == pin_name);
         let names = (!is_from_page).then(|| format!("{prefix}CLOUDHSM_ROLE and {pin_name}"));
-        self.log_in_from(&role, &Secret::new(pin), names.as_deref())
-    }
+        let pin = Secret::new(pin);
 
-    /// Logs in with the values of `CLOUDHSM_ROLE` and `CLOUDHSM_PIN`.
-    fn log_in_from(&mut self, role: &str, pin: &Secret, variables: Option<&str>) -> Result<(), CliError> {
-        let role = Role::from_str(role, false)
+        let role = Role::from_str(&role, false)
             .map_err(|_| CliError(format!("CLOUDHSM_ROLE is {role:?}, and must be admin or crypto-user")))?;
         let Some((name, password)) = pin.expose().split_once(':') else {
             return Err(CliError::new("CLOUDHSM_PIN must be <user>:<password>"));
         };
         self.connect()?;
-        log_in(self, role.user_type(), name, Secret::new(password.to_owned()), None, variables)
+        log_in(self, role.user_type(), name, Secret::new(password.to_owned()), None, names.as_deref())
     }
 }
 

@@ -78,10 +78,14 @@ impl Command {
     #[must_use]
     pub fn is_public(&self) -> bool {
         match self {
-            Self::Login(_) => true,
-            Self::Cluster(command) => command.is_public(),
-            Self::User(command) => command.is_public(),
-            Self::Quorum(command) => command.is_public(),
+            Self::Cluster(cluster::Command::Mtls(command)) => matches!(command, mtls::Mtls::ListTrustAnchors),
+            Self::Login(_) | Self::Cluster(cluster::Command::Activate { .. } | cluster::Command::HsmInfo) => {
+                true
+            }
+            Self::User(command) => matches!(command, user::Command::List),
+            Self::Quorum(quorum::Command::TokenSign(command)) => {
+                matches!(command, quorum::TokenSign::ListQuorumValues)
+            }
             Self::Logout | Self::Key(_) | Self::Crypto(_) => false,
         }
     }

@@ -9,7 +9,7 @@ use clap::{Args, Subcommand, ValueEnum, ValueHint};
 use serde::Serialize;
 
 use super::approval::ApprovalOption;
-use super::response::{CliError, CliResult, success};
+use super::response::{CliError, CliResult, success_with};
 use super::session::Session;
 use crate::tools::Intent;
 use crate::ui::hex;
@@ -73,32 +73,11 @@ enum Level {
 }
 
 #[derive(Serialize)]
-struct TrustAnchorResponse {
-    trust_anchor: TrustAnchorView,
-}
-
-#[derive(Serialize)]
-struct TrustAnchorList {
-    trust_anchors: Vec<TrustAnchorView>,
-}
-
-#[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
 struct TrustAnchorView {
     certificate_reference: String,
     certificate: String,
     cluster_coverage: &'static str,
-}
-
-#[derive(Serialize)]
-struct Message {
-    message: String,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "kebab-case")]
-struct Enforcement {
-    mtls_enforcement_level: &'static str,
 }
 
 impl Mtls {
@@ -111,16 +90,12 @@ impl Mtls {
         }
     }
 
-    pub(super) fn is_public(&self) -> bool {
-        matches!(self, Self::ListTrustAnchors)
-    }
-
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         match self {
             Self::RegisterTrustAnchor(register) => register.run(session),
             Self::ListTrustAnchors => {
-                let trust_anchors = list(session)?.into_iter().map(|(_, view)| view).collect();
-                success(TrustAnchorList { trust_anchors })
+                let trust_anchors: Vec<_> = list(session)?.into_iter().map(|(_, view)| view).collect();
+                success_with("trust_anchors", trust_anchors)
             }
             Self::DeregisterTrustAnchor(deregister) => deregister.run(session),
             Self::GetEnforcement => get_enforcement(session),
@@ -203,7 +178,7 @@ impl Register {
         let trust_anchor = list(session)?.into_iter().find(|(ca, _)| Some(ca) == chain.first());
         let (_, trust_anchor) =
             trust_anchor.ok_or_else(|| CliError::new("The trust anchor is gone again"))?;
-        success(TrustAnchorResponse { trust_anchor })
+        success_with("trust_anchor", trust_anchor)
     }
 }
 
@@ -227,25 +202,22 @@ impl Deregister {
             session.change(&lacking, DeregisterTrustAnchor { reference })?;
             names.push(name);
         }
-        success(Message {
-            message: format!("Trust anchor with reference {} deregistered successfully", names.join(", ")),
-        })
+        let names = names.join(", ");
+        success_with("message", format!("Trust anchor with reference {names} deregistered successfully"))
     }
 }
 
 fn get_enforcement(session: &mut Session<'_>) -> CliResult {
-    if session.account().is_none() {
-        return Err(Refusal::NotLoggedIn.into());
-    }
+    session.account().ok_or(Refusal::NotLoggedIn)?;
     let enforced: Vec<_> = describe(session)?.into_iter().map(|(_, found)| found.is_enforced).collect();
     let any_enforces = enforced.contains(&true);
     let any_does_not = enforced.contains(&false);
-    let mtls_enforcement_level = match (any_enforces, any_does_not) {
+    let level = match (any_enforces, any_does_not) {
         (true, true) => "inconsistent",
         (true, false) => "cluster",
         (false, _) => "none",
     };
-    success(Enforcement { mtls_enforcement_level })
+    success_with("mtls-enforcement-level", level)
 }
 
 impl SetEnforcement {
@@ -262,6 +234,6 @@ impl SetEnforcement {
         let coverage = session.coverage;
         session.run_with_messages(&messages, async |cluster| cluster.change(&[], set, coverage).await)?;
         let level = if is_enforced { "Cluster" } else { "None" };
-        success(Message { message: format!("Mtls enforcement level set to {level} successfully") })
+        success_with("message", format!("Mtls enforcement level set to {level} successfully"))
     }
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::approval::ApprovalOption;
 use super::key::{Condition, reference};
-use super::response::{CliError, CliResult, success};
+use super::response::{CliError, CliResult, success, success_with};
 use super::session::Session;
 use crate::signing::cli_file::{QuorumFile, RegistrationFile};
 use crate::tools::Intent;
@@ -121,10 +121,6 @@ impl Command {
         }
     }
 
-    pub(super) fn is_public(&self) -> bool {
-        matches!(self, Self::TokenSign(TokenSign::ListQuorumValues))
-    }
-
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let Self::TokenSign(command) = self;
         session.connect()?;
@@ -136,11 +132,6 @@ impl Command {
             TokenSign::SetQuorumValue(set) => set.run(session),
         }
     }
-}
-
-#[derive(Serialize)]
-struct Written {
-    path: String,
 }
 
 /// The handle in a request for a token whose operation concerns no key.
@@ -169,24 +160,17 @@ impl Generate {
         let tokens = session.run(async |cluster| cluster.tokens(key.as_ref().as_slice(), &request).await)?;
         let key = key.map(|key| reference(key.handle));
         QuorumFile::write(&self.token, service_name, key, &tokens)?;
-        success(Written { path: self.token })
+        success_with("path", self.token)
     }
 }
 
 /// Writes a file with random data, which a user signs in order to register a public key. No HSM issues a token for it.
 fn write_registration_file(session: &Session<'_>, path: String) -> CliResult {
-    if session.account().is_none() {
-        return Err(Refusal::NotLoggedIn.into());
-    }
+    session.account().ok_or(Refusal::NotLoggedIn)?;
     let mut data = [0; 32];
     rand::fill(&mut data).map_err(|_| CliError::new("No random numbers are available"))?;
     RegistrationFile::write(&path, &data, session.cluster().members().len())?;
-    success(Written { path })
-}
-
-#[derive(Serialize)]
-struct Tokens {
-    tokens: Vec<Row>,
+    success_with("path", path)
 }
 
 #[derive(Serialize)]
@@ -246,7 +230,7 @@ fn list(session: &mut Session<'_>) -> CliResult {
         }
     };
 
-    success(Tokens { tokens: found.into_iter().map(row).collect() })
+    success_with("tokens", Vec::from_iter(found.into_iter().map(row)))
 }
 
 fn delete(session: &mut Session<'_>, scope: Scope) -> CliResult {

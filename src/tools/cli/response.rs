@@ -1,10 +1,11 @@
 //! The JSON response of a command: `{"error_code": 0, "data": …}`, or the code 1 and the reason.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use crate::tools::advice::without_kind;
 use crate::ui::sanitize::escaped;
-use client::cluster::PrepareError;
 use client::ops::InputError;
 use client::{Error, Missed};
 use protocol::Refusal;
@@ -44,12 +45,6 @@ impl CliError {
             "Cannot tell whether there is {what}, as not every HSM answers. {missed}. Repeat the command when all HSMs can \
              be reached"
         ))
-    }
-}
-
-impl From<PrepareError> for CliError {
-    fn from(error: PrepareError) -> Self {
-        Self(error.to_string())
     }
 }
 
@@ -128,6 +123,11 @@ struct Envelope<T> {
 /// Returns the response of a successful command.
 pub(super) fn success(data: impl Serialize) -> CliResult {
     to_json(&Envelope { error_code: 0, data })
+}
+
+/// Returns the response of a successful command whose data is an object with one field, such as `{"users": […]}`.
+pub(super) fn success_with(field: &str, value: impl Serialize) -> CliResult {
+    success(BTreeMap::from([(field, value)]))
 }
 
 /// Returns the JSON text of a success or an error, with a final newline.

@@ -57,9 +57,6 @@ struct ClusterEntry {
     cluster: Connection,
 }
 
-/// The user who is logged in.
-pub(crate) type Account = LoggedInUser;
-
 impl<'a> Session<'a> {
     /// Returns a session without connections, given the ID and the settings of each cluster. `default_id` is the
     /// cluster for commands that name none.
@@ -193,7 +190,7 @@ impl<'a> Session<'a> {
     }
 
     /// Returns the user who is logged in to the selected cluster.
-    pub(super) fn account(&self) -> Option<Account> {
+    pub(super) fn account(&self) -> Option<LoggedInUser> {
         self.cluster().user()
     }
 

@@ -1,14 +1,13 @@
 //! `key delete`, `key set-attribute`, `key share` and `key unshare`
 
 use clap::Args;
-use serde::Serialize;
 
 use super::create::check_label;
 use super::{Condition, KeyFilter, attributes, reference};
 use crate::tools::Bearing;
 use crate::tools::cli::approval::ApprovalOption;
 use crate::tools::cli::login::Role;
-use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::response::{CliError, CliResult, success_with};
 use crate::tools::cli::session::Session;
 use crate::tools::cli::user_name::NameParser;
 use protocol::Refusal;
@@ -49,17 +48,12 @@ pub(super) struct Share {
     approval_option: ApprovalOption,
 }
 
-#[derive(Serialize)]
-pub(super) struct Message {
-    pub(super) message: &'static str,
-}
-
 impl Delete {
     pub(super) fn run(&self, session: &mut Session<'_>) -> CliResult {
         Condition::require_any(&self.key_filter.filter)?;
         let key = Condition::single(session, &self.key_filter.filter)?;
         session.run(async |cluster| cluster.delete(&key).await)?;
-        success(Message { message: "Key deleted successfully" })
+        success_with("message", "Key deleted successfully")
     }
 }
 
@@ -77,7 +71,7 @@ impl SetAttribute {
             }
             session.run(async |cluster| cluster.set_attribute(&key, attribute, value).await)?;
         }
-        success(Message { message: "Attribute set successfully" })
+        success_with("message", "Attribute set successfully")
     }
 
     /// Finds the key, and then submits the approvers' signatures if `--approval` is given.
@@ -132,6 +126,6 @@ impl Share {
             session.result.bearing = bearing_if_needless;
         }
         shared.map_err(|error| session.describe(error, &messages))?;
-        success(Message { message })
+        success_with("message", message)
     }
 }

@@ -10,10 +10,9 @@ use serde::Serialize;
 
 use super::KeyFilter;
 use super::attributes::{Setting, new_key};
-use super::change::Message;
 use super::create::{CreationOptions, create_keys};
 use super::view::KeyView;
-use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::response::{CliError, CliResult, success, success_with};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
 use files::Content;
@@ -77,7 +76,7 @@ impl GenerateFile {
         check_referable(path, &attributes)
             .and_then(|()| write(path, text.as_bytes(), Content::Public))
             .map_err(|error| CliError(format!("cannot write {path}: {error}")))?;
-        success(Message { message: "Successfully generated key file" })
+        success_with("message", "Successfully generated key file")
     }
 }
 

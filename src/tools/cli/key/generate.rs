@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::attributes::{Setting, new_key};
 use super::create::{CreationOptions, PrivateQuorum, Quorum, create_keys};
 use super::view::KeyView;
-use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::response::{CliError, CliResult, success, success_with};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
 use client::ops::NewKey;
@@ -44,11 +44,6 @@ impl SecretKey {
     }
 }
 
-#[derive(Serialize)]
-pub(super) struct OneKey {
-    pub(super) key: Option<KeyView>,
-}
-
 impl Symmetric {
     pub(super) fn makes_token_key(&self) -> bool {
         let (Self::Aes(options) | Self::GenericSecret(options)) = self;
@@ -69,7 +64,7 @@ impl Symmetric {
             options.quorum.values()?,
             async |cluster, [key]| Ok([cluster.generate_key(spec, key).await?]),
         )?;
-        success(OneKey { key: created.into_iter().next() })
+        success_with("key", created.first())
     }
 }
 

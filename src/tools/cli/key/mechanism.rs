@@ -13,11 +13,11 @@ pub enum Mechanism<T: Args> {
     /// AES-GCM, with the IV separate from the wrapped key
     AesGcm(WithGcm<T>),
     /// AES key wrap (RFC 3394)
-    AesNoPad(WithoutParameters<T>),
+    AesNoPad(T),
     /// AES key wrap with PKCS #5 padding
-    AesPkcs5Pad(WithoutParameters<T>),
+    AesPkcs5Pad(T),
     /// AES key wrap with padding (RFC 5649)
-    AesZeroPad(WithoutParameters<T>),
+    AesZeroPad(T),
     /// AES-GCM, with the IV prepended to the wrapped key
     CloudhsmAesGcm(WithGcm<T>),
     /// AES key wrap under a temporary key, which is wrapped with RSA-OAEP
@@ -25,13 +25,7 @@ pub enum Mechanism<T: Args> {
     /// RSA-OAEP
     RsaOaep(WithHash<T>),
     /// RSA with PKCS #1 v1.5 padding
-    RsaPkcs(WithoutParameters<T>),
-}
-
-#[derive(Args)]
-pub struct WithoutParameters<T: Args> {
-    #[command(flatten)]
-    common: T,
+    RsaPkcs(T),
 }
 
 #[derive(Args)]
@@ -114,26 +108,20 @@ impl Mgf {
 }
 
 impl<T: Args> Mechanism<T> {
-    /// Returns the options that the command has for every mechanism, and the mechanism with its checked parameters.
-    pub(super) fn parts(self) -> Result<(T, WrapMechanism), CliError> {
+    /// Returns the mechanism with its checked parameters, and the options that the command has for every mechanism.
+    pub(super) fn parts(self) -> Result<(WrapMechanism, T), CliError> {
         Ok(match self {
-            Self::AesGcm(options) => {
-                let gcm = options.gcm()?;
-                (options.common, WrapMechanism::AesGcm(gcm))
-            }
-            Self::CloudhsmAesGcm(options) => {
-                let gcm = options.gcm()?;
-                (options.common, WrapMechanism::CloudHsmAesGcm(gcm))
-            }
-            Self::AesNoPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrap),
-            Self::AesPkcs5Pad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPkcs5),
-            Self::AesZeroPad(WithoutParameters { common }) => (common, WrapMechanism::AesWrapPad),
-            Self::RsaPkcs(WithoutParameters { common }) => (common, WrapMechanism::RsaPkcs),
+            Self::AesGcm(options) => (WrapMechanism::AesGcm(options.gcm()?), options.common),
+            Self::CloudhsmAesGcm(options) => (WrapMechanism::CloudHsmAesGcm(options.gcm()?), options.common),
+            Self::AesNoPad(common) => (WrapMechanism::AesWrap, common),
+            Self::AesPkcs5Pad(common) => (WrapMechanism::AesWrapPkcs5, common),
+            Self::AesZeroPad(common) => (WrapMechanism::AesWrapPad, common),
+            Self::RsaPkcs(common) => (WrapMechanism::RsaPkcs, common),
             Self::RsaAes(WithHash { common, hash_function, mgf }) => {
-                (common, WrapMechanism::RsaAes(mgf.matching_hash(hash_function)?))
+                (WrapMechanism::RsaAes(mgf.matching_hash(hash_function)?), common)
             }
             Self::RsaOaep(WithHash { common, hash_function, mgf }) => {
-                (common, WrapMechanism::RsaOaep(mgf.matching_hash(hash_function)?))
+                (WrapMechanism::RsaOaep(mgf.matching_hash(hash_function)?), common)
             }
         })
     }

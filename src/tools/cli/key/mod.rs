@@ -82,10 +82,9 @@ impl Command {
 
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         // `replicate` selects its two clusters itself, and connects to each.
-        if let Self::Replicate(replicate) = self {
-            return replicate.run(session);
+        if !matches!(self, Self::Replicate(_)) {
+            session.connect()?;
         }
-        session.connect()?;
         match self {
             Self::Delete(delete) => delete.run(session),
             Self::GenerateAsymmetricPair(pair) => pair.run(session),

@@ -8,12 +8,11 @@ use serde::Serialize;
 
 use super::attributes::{Setting, new_key};
 use super::create::{CreationOptions, Quorum, create_keys};
-use super::generate::OneKey;
 use super::mechanism::{Mechanism, hexadecimal};
 use super::view::reference;
 use super::{Condition, KeyFilter};
 use crate::tools::cli::approval::{ApprovalOption, submit};
-use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::response::{CliError, CliResult, success, success_with};
 use crate::tools::cli::session::Session;
 use crate::tools::outcome::Origin;
 use crate::ui::hex;
@@ -60,7 +59,7 @@ struct WrappedByRsa {
 }
 
 pub(super) fn wrap(session: &mut Session<'_>, mechanism: Mechanism<Wrap>) -> CliResult {
-    let (options, mechanism) = mechanism.parts()?;
+    let (mechanism, options) = mechanism.parts()?;
     let payload = Condition::available(session, &options.payload_filter)?;
     let wrapper = Condition::available(session, &options.wrapping_filter)?;
 
@@ -154,7 +153,7 @@ impl WrappedKind {
 const MAX_WRAPPED: u64 = 64 * 1024;
 
 pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) -> CliResult {
-    let (options, mechanism) = mechanism.parts()?;
+    let (mechanism, options) = mechanism.parts()?;
     let iv = match (&mechanism, &options.iv) {
         (WrapMechanism::AesGcm(_), Some(iv)) => hexadecimal("--iv", iv)?,
         (WrapMechanism::AesGcm(_), None) => {
@@ -179,7 +178,7 @@ pub(super) fn unwrap(session: &mut Session<'_>, mechanism: Mechanism<Unwrap>) ->
         options.quorum.values()?,
         async |cluster, [key]| Ok([cluster.unwrap_key(&wrapping, wrapped, key).await?]),
     )?;
-    success(OneKey { key: created.into_iter().next() })
+    success_with("key", created.first())
 }
 
 /// Reads bytes from a Base64 option or from a file.

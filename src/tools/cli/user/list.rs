@@ -6,15 +6,10 @@ use serde::Serialize;
 
 use super::UserOptions;
 use crate::tools::cli::login::role;
-use crate::tools::cli::response::{CliError, CliResult, success};
+use crate::tools::cli::response::CliError;
 use crate::tools::cli::session::Session;
 use protocol::direction::Account;
 use protocol::user::{LOCKOUT, ListUsers, UserRow, UserType};
-
-#[derive(Serialize)]
-struct Users {
-    users: Vec<Row>,
-}
 
 /// A user in the output. A value on which the HSMs differ is shown as `inconsistent`.
 #[derive(Serialize)]
@@ -43,10 +38,6 @@ struct Copies<'u> {
 }
 
 const INCONSISTENT: &str = "inconsistent";
-
-pub(super) fn run(session: &mut Session<'_>) -> CliResult {
-    success(Users { users: users(session)? })
-}
 
 /// Returns all users in the order in which the HSMs list them, with the appliance user (AU) last. For each HSM that
 /// lacks some of the users, this also prints advice.

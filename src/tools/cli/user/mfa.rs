@@ -12,10 +12,11 @@ use crate::tools::cli::password;
 use crate::tools::cli::response::{CliError, CliResult, success};
 use crate::tools::cli::session::Session;
 use crate::tools::cli::token_file::{prompt_for_path, prompt_for_signatures};
-use protocol::Secret;
+use client::cluster::LoggedInUser;
 use protocol::quorum::RegisterQuorumKey;
 use protocol::second_factor::{NewSecondFactor, Purpose};
 use protocol::user::ChangePassword;
+use protocol::{Refusal, Secret};
 
 /// `user change-mfa`
 #[derive(Subcommand)]
@@ -79,7 +80,7 @@ impl Command {
                     prompt_for_signatures(session, &token, (Purpose::ChangePassword, user_type, &name))?;
                 let public_key =
                     load_public_key(&prompt_for_path(session, "Enter public key PEM file path:")?)?;
-                Some(NewSecondFactor { public_key, signed: DigestFile::load(&signed_path)?.signed()? })
+                Some(NewSecondFactor { public_key, signed: DigestFile::signed(&signed_path)? })
             }
         };
         approval_option.submit(session)?;
@@ -91,10 +92,7 @@ impl Command {
 impl Quorum {
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         let Self::TokenSign(RegisterCommand::Register { public_key, signed_token }) = self;
-        let Some((user_type, name)) = session.account().map(|account| (account.user_type, account.name))
-        else {
-            return Err(protocol::Refusal::NotLoggedIn.into());
-        };
+        let LoggedInUser { user_type, name } = session.account().ok_or(Refusal::NotLoggedIn)?;
         let (token, signature) = RegistrationFile::signed(&signed_token)?;
         let shown = User::new(&name, user_type);
         let register = RegisterQuorumKey {

@@ -16,7 +16,7 @@ use super::approval::ApprovalOption;
 use super::login::{Role, User, role};
 use super::password;
 use super::replication::recall;
-use super::response::{CliError, CliResult, success};
+use super::response::{CliError, CliResult, success, success_with};
 use super::session::Session;
 use super::user_name::NameParser;
 use crate::tools::advice::similar_user;
@@ -169,21 +169,15 @@ impl Command {
         }
     }
 
-    /// Returns whether the command works without a login.
-    pub(super) fn is_public(&self) -> bool {
-        matches!(self, Self::List)
-    }
-
     pub(super) fn run(self, session: &mut Session<'_>) -> CliResult {
         // `replicate` connects by itself, to the two clusters that its options name.
-        if let Self::Replicate(replicate) = self {
-            return replicate.run(session);
+        if !matches!(self, Self::Replicate(_)) {
+            session.connect()?;
         }
-        session.connect()?;
         match self {
             Self::Create(create) => create.run(session),
             Self::Delete(delete) => delete.run(session),
-            Self::List => list::run(session),
+            Self::List => success_with("users", list::users(session)?),
             Self::ChangePassword(change) => change.run(session),
             Self::ChangeMfa(command) => command.run(session),
             Self::ChangeQuorum(command) => command.run(session),
