@@ -43,16 +43,10 @@ impl ClientFile {
         Ok(self.config.servers().into_iter().map(address).collect())
     }
 
-    /// Returns the address of the file's HSM. The port 2223, which AWS's daemon uses, is returned as 2225.
-    fn server(&self) -> HostPort {
-        let server = self.config.server();
-        HostPort { hostname: server.hostname, port: server.port }
-    }
-
     pub(super) fn set_server(mut self, address: &HostPort) -> Result<Replacement, ConfigureError> {
         self.document.set(&["server", "hostname"], &address.hostname.as_str().into());
         // The port is written only if it changes. So a file with the port 2223 keeps it when the new port is 2225.
-        if self.server().port != address.port {
+        if self.config.server().port != address.port {
             self.document.set(&["server", "port"], &address.port.into());
         }
         self.replace(ChangeKind::Server)

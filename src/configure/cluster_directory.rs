@@ -99,7 +99,7 @@ impl Files {
 
     /// Returns the paths of cloudhsm_client.cfg and cloudhsm_mgmt_util.cfg. A file that is not to be written has
     /// `None`.
-    fn paths(&self) -> (Option<&Path>, Option<&Path>) {
+    pub(super) fn paths(&self) -> (Option<&Path>, Option<&Path>) {
         match (&self.client, &self.console) {
             (None, None) => (Some(Path::new(CLIENT_FILE)), Some(Path::new(CONSOLE_FILE))),
             (client, console) => (client.as_deref(), console.as_deref()),

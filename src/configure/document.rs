@@ -30,11 +30,8 @@ impl Document {
     /// Checks that the text is an editable object. Successful deserialization does not prove that, because serde also
     /// accepts an array for a struct, and any value for an ignored key.
     pub(super) fn checked(path: &Path, text: &str) -> Result<Self, ConfigError> {
-        let document = Self::new(text);
-        match parse(&blanked(&document.text)) {
-            Ok(_) => Ok(document),
-            Err(message) => Err(ConfigError::Invalid(path.to_owned(), message)),
-        }
+        parse(&blanked(text)).map_err(|message| ConfigError::Invalid(path.to_owned(), message))?;
+        Ok(Self::new(text))
     }
 
     pub(super) fn new(text: &str) -> Self {
@@ -109,12 +106,10 @@ impl fmt::Display for Document {
 }
 
 fn parse(text: &str) -> Result<Object<'_>, String> {
-    match parse_to_ast(text, &CollectOptions::default(), &ParseOptions::default()) {
-        Ok(parsed) => match parsed.value {
-            Some(Value::Object(object)) => Ok(object),
-            Some(_) | None => Err("not a JSON object".to_owned()),
-        },
-        Err(error) => Err(error.to_string()),
+    let parsed = parse_to_ast(text, &CollectOptions::default(), &ParseOptions::default());
+    match parsed.map_err(|error| error.to_string())?.value {
+        Some(Value::Object(object)) => Ok(object),
+        Some(_) | None => Err("not a JSON object".to_owned()),
     }
 }
 

@@ -209,20 +209,14 @@ impl Files {
 
     /// Opens cloudhsm_client.cfg. Returns `None` if only the console's file was given.
     fn open_client(&self) -> Result<Option<ClientFile>, ConfigureError> {
-        let path = match (&self.client, &self.console) {
-            (Some(path), _) => path.clone(),
-            (None, Some(_)) => return Ok(None),
-            (None, None) => CLIENT_FILE.into(),
-        };
-        ClientFile::open(path).map(Some)
+        let (client, _) = self.paths();
+        client.map(|path| ClientFile::open(path.to_owned())).transpose()
     }
 
     /// Opens cloudhsm_mgmt_util.cfg. Returns `None` if only the client's file was given.
     fn open_console(&self) -> Result<Option<ConsoleFile>, ConfigureError> {
-        if self.console.is_none() && self.client.is_some() {
-            return Ok(None);
-        }
-        self.open_required_console().map(Some)
+        let (_, console) = self.paths();
+        console.map(|path| ConsoleFile::open(path.to_owned())).transpose()
     }
 
     /// Opens cloudhsm_mgmt_util.cfg, at its default path if none was given.
