@@ -23,7 +23,7 @@ pub(crate) fn is_for_certificate(template: &Template<'_>) -> bool {
 
 /// Stores a new certificate.
 pub(crate) fn create(slot: &Slot, template: &Template<'_>) -> Result<CK_OBJECT_HANDLE, Error> {
-    if !slot.stores_certificates {
+    if !slot.config.stores_certificates() {
         return Err(Error::NoCertificates);
     }
     for kind in [CKA_CERTIFICATE_TYPE, CKA_SUBJECT, CKA_VALUE] {
@@ -58,7 +58,7 @@ pub(crate) fn find(slot: &Slot, template: &Template<'_>) -> Result<Vec<CK_OBJECT
     // or another class.
     let may_match = template.kinds().all(|kind| value(&StoredCertificate::default(), kind).is_ok())
         && (template.bytes(CKA_CLASS).is_none() || is_for_certificate(template));
-    if !slot.stores_certificates || !may_match {
+    if !slot.config.stores_certificates() || !may_match {
         return Ok(Vec::new());
     }
     let mut all = slot.client.run(async |cluster| cluster.certificates().await)?;

@@ -101,7 +101,7 @@ pub(crate) fn derive_key(
 /// Checks that an ECDH shared secret may become a key without a KDF. As with AWS's library, the configuration must
 /// allow it, and the key must be extractable.
 fn check_null_kdf(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
-    if !slot.allows_null_kdf {
+    if !slot.config.derives_bare() {
         return Err(Error::KdfNeeded);
     }
     if template.bytes(CKA_EXTRACTABLE) == Some(&[0]) {

@@ -53,5 +53,5 @@ pub extern "C" fn C_GetInterface(
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn C_GetInterfaceList(list: OutList<Interface>, count: *mut CK_ULONG) -> CK_RV {
     // SAFETY: the caller guarantees this.
-    guarded("C_GetInterfaceList", || unsafe { list.join(count) }?.put(Ok(vec![INTERFACE])))
+    guarded("C_GetInterfaceList", || unsafe { list.join(count) }?.put(|_| Ok(vec![INTERFACE])))
 }

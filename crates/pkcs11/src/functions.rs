@@ -26,7 +26,7 @@ use crate::attributes::Content;
 use crate::buffer::count;
 use crate::certificates::is_for_certificate;
 use crate::error::Error;
-use crate::library::{self, library, session};
+use crate::library::{self, library, session, writable_session};
 use crate::mechanism::{self, with as with_mechanism};
 use crate::session::{Operation, Step};
 use crate::template::{SearchCriteria, Template};
@@ -61,7 +61,7 @@ functions! {
     C_GetFunctionList(list: Out<&'static Functions>) list.write(&FUNCTIONS);
     C_GetSlotList(_: CK_BBOOL, list[length]: OutList<CK_SLOT_ID>) {
         let ids = library()?.slot_ids();
-        list?.put(Ok(ids))
+        list?.put(|_| Ok(ids))
     };
     C_GetSlotInfo(id: CK_SLOT_ID, out: Out<CK_SLOT_INFO>) {
         library()?.slot(id)?;
@@ -69,19 +69,16 @@ functions! {
     };
     C_GetTokenInfo(id: CK_SLOT_ID, out: Out<CK_TOKEN_INFO>) {
         let library = library()?;
-        let (slot_index, slot) = library.slot(id)?;
-        out.write(info::token(slot, library.count_sessions(slot_index)))
+        let slot = library.slot(id)?;
+        out.write(info::token(&slot, library.count_sessions(id)))
     };
     C_GetMechanismList(id: CK_SLOT_ID, list[length]: OutList<CK_MECHANISM_TYPE>) {
-        let library = library()?;
-        let (_, slot) = library.slot(id)?;
-        let kinds = mechanism::list(slot);
-        list?.put(Ok(kinds))
+        let slot = library()?.slot(id)?;
+        list?.put(|_| Ok(mechanism::list(&slot)))
     };
     C_GetMechanismInfo(id: CK_SLOT_ID, kind: CK_MECHANISM_TYPE, out: Out<CK_MECHANISM_INFO>) {
-        let library = library()?;
-        let (_, slot) = library.slot(id)?;
-        out.write(mechanism::info(slot, kind)?)
+        let slot = library()?.slot(id)?;
+        out.write(mechanism::info(&slot, kind)?)
     };
     C_InitToken(_: CK_SLOT_ID, _: Bytes, _: CK_ULONG, _: Bytes) unsupported();
     C_InitPIN(_: Session, _: Bytes, _: CK_ULONG) unsupported();
@@ -100,8 +97,7 @@ functions! {
     C_CloseAllSessions(id: CK_SLOT_ID) library()?.close_all_sessions(id);
     C_GetSessionInfo(handle: Session, out: Out<CK_SESSION_INFO>) {
         let session = session(handle)?;
-        let slot_id = session.slot.id(session.slot_index);
-        out.write(info::session(slot_id, session.is_writable, session.slot.is_logged_in()))
+        out.write(info::session(session.slot.id, session.is_writable, session.slot.is_logged_in()))
     };
     C_GetOperationState(_: Session, _: Buffer, _: Length) unsupported();
     C_SetOperationState(_: Session, _: Bytes, _: CK_ULONG, _: Object, _: Object) unsupported();
@@ -114,8 +110,7 @@ functions! {
     };
     C_Logout(handle: Session) session(handle)?.slot.log_out();
     C_CreateObject(handle: Session, template[length]: Attributes, out: Out<Object>) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         let out = out.required()?;
         let template = Template::consistent(template?)?;
         if is_for_certificate(&template) {
@@ -124,11 +119,7 @@ functions! {
         out.write(import::import_key(&session.slot, handle, &template)?)
     };
     C_CopyObject(_: Session, _: Object, _: Attributes, _: CK_ULONG, _: Out<Object>) unsupported();
-    C_DestroyObject(handle: Session, key: Object) {
-        let session = session(handle)?;
-        session.check_writable()?;
-        session.slot.destroy(key)
-    };
+    C_DestroyObject(handle: Session, key: Object) writable_session(handle)?.slot.destroy(key);
     C_GetObjectSize(_: Session, _: Object, _: Length) unsupported();
     C_GetAttributeValue(handle: Session, key: Object, requested[length]: OutArray<Attribute>) {
         let session = session(handle)?;
@@ -144,8 +135,7 @@ functions! {
         attributes::fill_template(reader, requested)
     };
     C_SetAttributeValue(handle: Session, object: Object, template[length]: Attributes) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         // As with AWS's library, this function changes only certificates. The attributes of keys are changed with the
         // command-line tools, such as `cloudhsm-cli`.
         let id = session.slot.certificate(object).ok_or(Error::NotSupported)?;
@@ -174,23 +164,17 @@ functions! {
     };
     C_Encrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Single, |session| {
-            let out = out?;
-            let result = session.cipher(Direction::Encrypt, data?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.cipher(Direction::Encrypt, data?, capacity))
         })
     };
     C_EncryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Update, |session| {
-            let out = out?;
-            let result = session.update_cipher(Direction::Encrypt, part?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.update_cipher(Direction::Encrypt, part?, capacity))
         })
     };
     C_EncryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Encrypt, Step::Final, |session| {
-            let out = out?;
-            let result = session.finish_cipher(Direction::Encrypt, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.finish_cipher(Direction::Encrypt, capacity))
         })
     };
     C_DecryptInit(handle: Session, mechanism: Mechanism, key: Object) {
@@ -201,23 +185,17 @@ functions! {
     };
     C_Decrypt(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Single, |session| {
-            let out = out?;
-            let result = session.cipher(Direction::Decrypt, data?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.cipher(Direction::Decrypt, data?, capacity))
         })
     };
     C_DecryptUpdate(handle: Session, part[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Update, |session| {
-            let out = out?;
-            let result = session.update_cipher(Direction::Decrypt, part?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.update_cipher(Direction::Decrypt, part?, capacity))
         })
     };
     C_DecryptFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Decrypt, Step::Final, |session| {
-            let out = out?;
-            let result = session.finish_cipher(Direction::Decrypt, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.finish_cipher(Direction::Decrypt, capacity))
         })
     };
     C_DigestInit(handle: Session, mechanism: Mechanism) {
@@ -228,9 +206,7 @@ functions! {
     };
     C_Digest(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Single, |session| {
-            let out = out?;
-            let result = session.digest(data?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.digest(data?, capacity))
         })
     };
     C_DigestUpdate(handle: Session, part[length]: Bytes) {
@@ -239,9 +215,7 @@ functions! {
     C_DigestKey(_: Session, _: Object) unsupported();
     C_DigestFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Digest, Step::Final, |session| {
-            let out = out?;
-            let result = session.digest(&[], out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.digest(&[], capacity))
         })
     };
     C_SignInit(handle: Session, mechanism: Mechanism, key: Object) {
@@ -250,9 +224,7 @@ functions! {
     };
     C_Sign(handle: Session, data[length]: Bytes, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Single, |session| {
-            let out = out?;
-            let result = session.sign(data?, out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.sign(data?, capacity))
         })
     };
     C_SignUpdate(handle: Session, part[length]: Bytes) {
@@ -260,9 +232,7 @@ functions! {
     };
     C_SignFinal(handle: Session, out[out_length]: Buffer) {
         session(handle)?.step(Operation::Sign, Step::Final, |session| {
-            let out = out?;
-            let result = session.sign(&[], out.capacity());
-            out.put(result)
+            out?.put(|capacity| session.sign(&[], capacity))
         })
     };
     C_SignRecoverInit(_: Session, _: Mechanism, _: Object) unsupported();
@@ -289,8 +259,7 @@ functions! {
     C_GenerateKey(
         handle: Session, mechanism: Mechanism, template[length]: Attributes, out: Out<Object>
     ) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;
@@ -304,8 +273,7 @@ functions! {
         private[private_length]: Attributes,
         public_out: Out<Object>, private_out: Out<Object>
     ) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         let public_out = public_out.required()?;
         let private_out = private_out.required()?;
         let mechanism = mechanism.read()?;
@@ -321,18 +289,17 @@ functions! {
     ) {
         let session = session(handle)?;
         let mechanism = mechanism.read()?;
-        let out = out?;
-        let result = with_mechanism(&session.slot, &mechanism, |mechanism| {
-            wrap::wrap_key(&session.slot, (mechanism.key_wrap()?, wrapping), key, out.capacity())
-        });
-        out.put(result)
+        out?.put(|capacity| {
+            with_mechanism(&session.slot, &mechanism, |mechanism| {
+                wrap::wrap_key(&session.slot, (mechanism.key_wrap()?, wrapping), key, capacity)
+            })
+        })
     };
     C_UnwrapKey(
         handle: Session, mechanism: Mechanism, unwrapping: Object, wrapped[wrapped_length]: Bytes,
         template[length]: Attributes, out: Out<Object>
     ) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         let out = out.required()?;
         let mechanism = mechanism.read()?;
         let wrapped = wrapped?;
@@ -345,8 +312,7 @@ functions! {
         handle: Session, mechanism: Mechanism, base: Object, template[length]: Attributes,
         out: Out<Object>
     ) {
-        let session = session(handle)?;
-        session.check_writable()?;
+        let session = writable_session(handle)?;
         let out = out.required()?;
         let mechanism = mechanism.read()?;
         let template = Template::consistent(template?)?;

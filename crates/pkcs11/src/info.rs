@@ -43,7 +43,7 @@ const TOKEN_FLAGS: CK_FLAGS = CKF_RNG | CKF_LOGIN_REQUIRED | CKF_USER_PIN_INITIA
 pub(crate) fn token(slot: &Slot, (sessions, writable_sessions): (usize, usize)) -> CK_TOKEN_INFO {
     CK_TOKEN_INFO {
         // Client SDK 3 labels its token `cavium`, and Client SDK 5 labels it `hsm1`.
-        label: padded(if slot.has_sdk3_token { "cavium" } else { "hsm1" }),
+        label: padded(if slot.config.has_sdk3_token() { "cavium" } else { "hsm1" }),
         manufacturerID: padded(MANUFACTURER),
         model: padded(slot.client.cluster_type().token_model()),
         serialNumber: padded(&slot.serial),

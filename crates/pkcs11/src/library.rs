@@ -34,21 +34,15 @@ const MAX_SESSIONS: usize = 1024;
 /// Reads the configuration, and connects to every cluster in it.
 pub(crate) fn initialize(arguments: Option<CK_C_INITIALIZE_ARGS>) -> Result<(), Error> {
     if let Some(arguments) = arguments {
-        let CK_C_INITIALIZE_ARGS {
-            CreateMutex: create,
-            DestroyMutex: destroy,
-            LockMutex: lock,
-            UnlockMutex: unlock,
-            ..
-        } = arguments;
+        let has_mutexes = arguments.CreateMutex.is_some();
         // PKCS #11 requires either all four mutex functions or none.
-        let is_partial =
-            [destroy, lock, unlock].iter().any(|function| function.is_some() != create.is_some());
+        let others = [arguments.DestroyMutex, arguments.LockMutex, arguments.UnlockMutex];
+        let is_partial = others.iter().any(|function| function.is_some() != has_mutexes);
         if !arguments.pReserved.is_null() || is_partial {
             return Err(Error::ArgumentsBad);
         }
         // The library cannot use the application's mutex functions, so it needs permission to use its own locks.
-        if create.is_some() && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
+        if has_mutexes && arguments.flags & cryptoki_sys::CKF_OS_LOCKING_OK == 0 {
             return Err(Error::CantLock);
         }
     }
@@ -77,10 +71,17 @@ pub(crate) fn session(handle: CK_SESSION_HANDLE) -> Result<Arc<Session>, Error> 
     library()?.sessions().get(&handle).cloned().ok_or(Error::SessionHandle)
 }
 
+/// Returns an open session that may create, change and delete objects, which a read-only session may not.
+pub(crate) fn writable_session(handle: CK_SESSION_HANDLE) -> Result<Arc<Session>, Error> {
+    let session = session(handle)?;
+    if session.is_writable { Ok(session) } else { Err(Error::SessionReadOnly) }
+}
+
 impl Library {
     fn start() -> Result<Self, Error> {
         let setup = Setup::read()?;
-        let slots = setup.clusters.iter().map(|cluster| Slot::connect(cluster.clone()).map(Arc::new));
+        let clusters = setup.clusters.iter().cloned().enumerate();
+        let slots = clusters.map(|(index, cluster)| Slot::connect(index, cluster).map(Arc::new));
         // A failure to connect becomes `CKR_GENERAL_ERROR`, which AWS's library also returns if no HSM is reachable.
         let slots =
             slots.collect::<Result<_, _>>().map_err(|error| Error::NotConfigured(error.to_string()))?;
@@ -89,22 +90,22 @@ impl Library {
 
     /// Returns the ids of the slots, in order.
     pub(crate) fn slot_ids(&self) -> Vec<CK_SLOT_ID> {
-        self.slots.iter().enumerate().map(|(index, slot)| slot.id(index)).collect()
+        self.slots.iter().map(|slot| slot.id).collect()
     }
 
-    /// Returns the index of the slot with this ID, and the slot.
-    pub(crate) fn slot(&self, id: CK_SLOT_ID) -> Result<(usize, &Arc<Slot>), Error> {
-        self.slots.iter().enumerate().find(|(index, slot)| slot.id(*index) == id).ok_or(Error::SlotId)
+    /// Returns the slot with this ID.
+    pub(crate) fn slot(&self, id: CK_SLOT_ID) -> Result<Arc<Slot>, Error> {
+        self.slots.iter().find(|slot| slot.id == id).cloned().ok_or(Error::SlotId)
     }
 
     pub(crate) fn open_session(&self, id: CK_SLOT_ID, is_writable: bool) -> Result<CK_SESSION_HANDLE, Error> {
-        let (index, slot) = self.slot(id)?;
+        let slot = self.slot(id)?;
         let mut sessions = self.sessions();
         if sessions.len() >= MAX_SESSIONS {
             return Err(Error::SessionCount);
         }
         let handle = NEXT_SESSION.fetch_add(1, Ordering::Relaxed);
-        sessions.insert(handle, Arc::new(Session::new(index, Arc::clone(slot), is_writable)));
+        sessions.insert(handle, Arc::new(Session::new(slot, is_writable)));
         Ok(handle)
     }
 
@@ -112,7 +113,7 @@ impl Library {
     pub(crate) fn close_session(&self, handle: CK_SESSION_HANDLE) -> Result<(), Error> {
         let mut sessions = self.sessions();
         let closed = sessions.remove(&handle).ok_or(Error::SessionHandle)?;
-        let is_last = !sessions.values().any(|other| other.slot_index == closed.slot_index);
+        let is_last = !sessions.values().any(|other| other.slot.id == closed.slot.id);
         drop(sessions);
         if is_last && closed.slot.is_logged_in() {
             return closed.slot.log_out();
@@ -123,15 +124,15 @@ impl Library {
 
     /// Ends all sessions of a slot, and logs out.
     pub(crate) fn close_all_sessions(&self, id: CK_SLOT_ID) -> Result<(), Error> {
-        let (index, slot) = self.slot(id)?;
-        self.sessions().retain(|_, session| session.slot_index != index);
+        let slot = self.slot(id)?;
+        self.sessions().retain(|_, session| session.slot.id != id);
         if slot.is_logged_in() { slot.log_out() } else { Ok(()) }
     }
 
     /// Returns how many sessions a slot has, and how many of them are read/write.
-    pub(crate) fn count_sessions(&self, index: usize) -> (usize, usize) {
+    pub(crate) fn count_sessions(&self, id: CK_SLOT_ID) -> (usize, usize) {
         let sessions = self.sessions();
-        let of_slot = || sessions.values().filter(|session| session.slot_index == index);
+        let of_slot = || sessions.values().filter(|session| session.slot.id == id);
         (of_slot().count(), of_slot().filter(|session| session.is_writable).count())
     }
 

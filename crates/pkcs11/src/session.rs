@@ -26,8 +26,6 @@ use crate::template::SearchCriteria;
 /// A method may hold the lock of `active` while it waits for an HSM. That delays no other thread, as long as each
 /// thread has a session of its own, which PKCS #11 expects.
 pub(crate) struct Session {
-    /// The position of `slot` among the library's slots.
-    pub(crate) slot_index: usize,
     pub(crate) slot: Arc<Slot>,
     pub(crate) is_writable: bool,
     active: Mutex<Active>,
@@ -38,7 +36,7 @@ pub(crate) struct Session {
 struct Active {
     /// The results of a search that `C_FindObjects` has not returned yet.
     found: Option<IntoIter<CK_OBJECT_HANDLE>>,
-    hashing: Option<Hashing>,
+    hashing: Option<Context>,
     signing: Option<Signer>,
     verifying: Option<Verifier>,
     encrypting: Option<ActiveCipher>,
@@ -47,12 +45,6 @@ struct Active {
     updated: BTreeSet<Operation>,
     /// The last call of `C_GetAttributeValue`, if it requested lengths.
     length_query: Option<LengthQuery>,
-}
-
-/// An active digest operation.
-struct Hashing {
-    digest_len: usize,
-    context: Context,
 }
 
 /// The kinds of operation that take data. A session can have one of each.
@@ -75,13 +67,8 @@ pub(crate) enum Step {
 }
 
 impl Session {
-    pub(crate) fn new(slot_index: usize, slot: Arc<Slot>, is_writable: bool) -> Self {
-        Self { slot_index, slot, is_writable, active: Mutex::default() }
-    }
-
-    /// Fails in a read-only session, which may not create or delete objects.
-    pub(crate) fn check_writable(&self) -> Result<(), Error> {
-        if self.is_writable { Ok(()) } else { Err(Error::SessionReadOnly) }
+    pub(crate) fn new(slot: Arc<Slot>, is_writable: bool) -> Self {
+        Self { slot, is_writable, active: Mutex::default() }
     }
 
     /// Runs `call`, which is one step of an operation, and then records whether the operation continues. As PKCS #11
@@ -131,8 +118,7 @@ impl Session {
         let mut active = self.active();
         check_inactive(active.found.as_ref())?;
         let keys = if self.slot.is_logged_in() { self.slot.find_keys(criteria)? } else { Vec::new() };
-        active.found =
-            Some([keys, certificates::find(&self.slot, criteria.template())?].concat().into_iter());
+        active.found = Some([keys, certificates::find(&self.slot, &criteria.template)?].concat().into_iter());
         Ok(())
     }
 
@@ -155,17 +141,13 @@ impl Session {
     pub(crate) fn begin_digest(&self, mechanism: &Mechanism) -> Result<(), Error> {
         let mut active = self.active();
         check_inactive(active.hashing.as_ref())?;
-        let hash = mechanism.digest()?;
-        active.hashing = Some(Hashing {
-            digest_len: hash.bytes(),
-            context: Context::new(crypto::digest::algorithm(hash)),
-        });
+        active.hashing = Some(Context::new(crypto::digest::algorithm(mechanism.digest()?)));
         Ok(())
     }
 
     pub(crate) fn update_digest(&self, part: &[u8]) -> Result<(), Error> {
         let mut active = self.active();
-        active.hashing.as_mut().ok_or(Error::OperationNotInitialized)?.context.update(part);
+        active.hashing.as_mut().ok_or(Error::OperationNotInitialized)?.update(part);
         Ok(())
     }
 
@@ -173,8 +155,8 @@ impl Session {
     /// `verify` work in the same way.
     pub(crate) fn digest(&self, last: &[u8], capacity: Capacity) -> Result<Vec<u8>, Error> {
         let mut active = self.active();
-        let Hashing { mut context, .. } =
-            take_if_fits(&mut active.hashing, |hashing| capacity.check_fits(hashing.digest_len))?;
+        let fits = |context: &Context| capacity.check_fits(context.algorithm().output_len());
+        let mut context = take_if_fits(&mut active.hashing, fits)?;
         context.update(last);
         Ok(context.finish().as_ref().to_vec())
     }

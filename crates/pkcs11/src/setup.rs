@@ -12,7 +12,7 @@ use arc_swap::ArcSwapOption;
 use client::Settings;
 use embedding::config::{self, SetupError};
 use embedding::log;
-use files::config::{KeyWrapMapping, Log, Pkcs11Cluster};
+use files::config::{Log, Pkcs11Cluster};
 
 use crate::error::Error;
 
@@ -31,15 +31,8 @@ pub(crate) struct Setup {
 /// The configuration of one cluster.
 #[derive(Clone)]
 pub(crate) struct ClusterSetup {
-    pub(crate) id: String,
+    pub(crate) config: Pkcs11Cluster,
     pub(crate) settings: Settings,
-    pub(crate) stores_certificates: bool,
-    /// Whether an ECDH shared secret may become a key without a key derivation function.
-    pub(crate) allows_null_kdf: bool,
-    /// Whether the token has the label and slot ID that it had in AWS's older library, Client SDK 3.
-    pub(crate) has_sdk3_token: bool,
-    /// The meaning of `CKM_AES_KEY_WRAP`.
-    pub(crate) key_wrap_mapping: KeyWrapMapping,
 }
 
 impl Setup {
@@ -72,13 +65,6 @@ impl Setup {
 
 impl ClusterSetup {
     fn load(cluster: &Pkcs11Cluster) -> Result<Self, SetupError> {
-        Ok(Self {
-            id: cluster.id().unwrap_or_default().to_owned(),
-            settings: config::settings(cluster)?,
-            stores_certificates: cluster.stores_certificates(),
-            allows_null_kdf: cluster.derives_bare(),
-            has_sdk3_token: cluster.has_sdk3_token(),
-            key_wrap_mapping: cluster.key_wrap_mapping(),
-        })
+        Ok(Self { config: cluster.clone(), settings: config::settings(cluster)? })
     }
 }

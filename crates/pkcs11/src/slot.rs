@@ -8,7 +8,7 @@ use cryptoki_sys::{CK_OBJECT_HANDLE, CK_SESSION_HANDLE, CK_SLOT_ID, CKR_KEY_FUNC
 
 use client::ops::LoadedKey;
 use client::{Client, Key, Presence, Restrictions};
-use files::config::KeyWrapMapping;
+use files::config::Pkcs11Cluster;
 use protocol::attribute::{Attribute, Attributes, Value};
 use protocol::key::Lifetime;
 use protocol::restriction::Rule;
@@ -32,53 +32,30 @@ const SERIAL_BYTES: usize = 8;
 
 /// The slot of one cluster.
 pub(crate) struct Slot {
+    pub(crate) id: CK_SLOT_ID,
+    pub(crate) config: Pkcs11Cluster,
     pub(crate) client: Client,
     /// The token's serial number. It is a hash of the cluster's public key and ID, so it stays the same when HSMs are
     /// added or removed.
     pub(crate) serial: String,
-    /// Whether `CKD_NULL` is allowed.
-    pub(crate) allows_null_kdf: bool,
-    pub(crate) stores_certificates: bool,
-    /// Whether the token has the label and slot ID that it had in Client SDK 3.
-    pub(crate) has_sdk3_token: bool,
-    /// The meaning of `CKM_AES_KEY_WRAP`.
-    pub(crate) key_wrap_mapping: KeyWrapMapping,
     objects: Mutex<Objects>,
     /// A lock that serializes logins and logouts.
     login_lock: Mutex<()>,
 }
 
 impl Slot {
-    /// Connects to a cluster of the configuration.
-    pub(crate) fn connect(setup: ClusterSetup) -> Result<Self, Error> {
-        let ClusterSetup {
-            id,
-            settings,
-            stores_certificates,
-            allows_null_kdf,
-            has_sdk3_token,
-            key_wrap_mapping,
-        } = setup;
+    /// Connects to the cluster at this index of the configuration.
+    pub(crate) fn connect(index: usize, setup: ClusterSetup) -> Result<Self, Error> {
+        let ClusterSetup { config, settings } = setup;
+        let first_id = if config.has_sdk3_token() { FIRST_SDK3_SLOT_ID } else { FIRST_SLOT_ID };
+        let id = first_id.saturating_add(count(index));
+
         let client = Client::new(settings);
         client.connect()?;
-        let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), id.into_bytes()].concat());
+        let cluster_id = config.id().unwrap_or_default();
+        let hash = digest(&SHA256, &[client.cluster_key().unwrap_or_default(), cluster_id.into()].concat());
         let serial = data_encoding::HEXLOWER.encode(hash.as_ref().get(..SERIAL_BYTES).unwrap_or_default());
-        Ok(Self {
-            client,
-            serial,
-            allows_null_kdf,
-            stores_certificates,
-            has_sdk3_token,
-            key_wrap_mapping,
-            objects: Mutex::default(),
-            login_lock: Mutex::default(),
-        })
-    }
-
-    /// Returns the ID of the slot at this index of the configuration.
-    pub(crate) fn id(&self, index: usize) -> CK_SLOT_ID {
-        let first = if self.has_sdk3_token { FIRST_SDK3_SLOT_ID } else { FIRST_SLOT_ID };
-        first.saturating_add(count(index))
+        Ok(Self { id, config, client, serial, objects: Mutex::default(), login_lock: Mutex::default() })
     }
 
     /// Returns whether the cluster emulates one of AWS's cluster types, such as hsm1.medium, with that type's
@@ -127,13 +104,13 @@ impl Slot {
     /// Returns the matching token keys, except other users' public keys, and the matching session keys of this process.
     pub(crate) fn find_keys(&self, criteria: &SearchCriteria<'_>) -> Result<Vec<CK_OBJECT_HANDLE>, Error> {
         let mut found = Vec::new();
-        let (token_keys, missed) = match criteria.for_token_keys().cloned().map(SearchKeys::Held) {
+        let (token_keys, missed) = match criteria.for_token_keys.clone().map(SearchKeys::Held) {
             Some(search) => self.client.run(async |cluster| cluster.search(&search).await)?,
             None => Default::default(),
         };
         for key in token_keys {
             let handle = self.objects().add(key, None);
-            if criteria.is_compared_by_hsms() {
+            if criteria.is_compared_by_hsms {
                 found.push(handle);
                 continue;
             }
@@ -146,7 +123,7 @@ impl Slot {
         }
         found.extend(self.find_session_keys(criteria)?);
         if found.is_empty()
-            && let Some(search) = criteria.for_token_keys()
+            && let Some(search) = &criteria.for_token_keys
         {
             missed.accept_empty_result(search)?;
         }

@@ -250,10 +250,11 @@ fn settable_flag(
 pub(crate) struct SearchCriteria<'a> {
     /// The part of the template that HSMs compare. It is `None` if no token key can match, as in a search for
     /// certificates.
-    for_token_keys: Option<FindKeys>,
+    pub(crate) for_token_keys: Option<FindKeys>,
     /// Whether HSMs compare the whole template.
-    is_compared_by_hsms: bool,
-    template: Template<'a>,
+    pub(crate) is_compared_by_hsms: bool,
+    /// The application's template.
+    pub(crate) template: Template<'a>,
 }
 
 impl<'a> SearchCriteria<'a> {
@@ -276,21 +277,6 @@ impl<'a> SearchCriteria<'a> {
             };
         }
         Self { for_token_keys: can_match.then_some(find), is_compared_by_hsms, template }
-    }
-
-    /// Returns the application's template.
-    pub(crate) fn template(&self) -> &Template<'a> {
-        &self.template
-    }
-
-    /// Returns the search to send to the HSMs, or `None` if no token key can match.
-    pub(crate) fn for_token_keys(&self) -> Option<&FindKeys> {
-        self.for_token_keys.as_ref()
-    }
-
-    /// Returns whether HSMs compare the whole template.
-    pub(crate) fn is_compared_by_hsms(&self) -> bool {
-        self.is_compared_by_hsms
     }
 
     /// Returns whether a key has all values of the template.

@@ -65,7 +65,7 @@ impl KeyWrap {
     /// Parses `CKM_AES_KEY_WRAP`. The configuration's key wrap mapping chooses the padding. Without a mapping, the
     /// mechanism is refused.
     pub(crate) fn mapped(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
-        match slot.key_wrap_mapping {
+        match slot.config.key_wrap_mapping() {
             KeyWrapMapping::NoPad => Self::rfc_3394(raw, WrapMechanism::AesWrap),
             KeyWrapMapping::Pkcs5Pad => Self::rfc_3394(raw, WrapMechanism::AesWrapPkcs5),
             _ => Err(no_mapping_error()),
@@ -75,7 +75,7 @@ impl KeyWrap {
     /// Parses `CKM_AES_KEY_WRAP_PAD`. It is refused if the configuration has no key wrap mapping, and means RFC 5649
     /// with any mapping.
     pub(crate) fn mapped_with_padding(slot: &Slot, raw: &RawMechanism) -> Result<Self, Error> {
-        if slot.key_wrap_mapping == KeyWrapMapping::None {
+        if slot.config.key_wrap_mapping() == KeyWrapMapping::None {
             Err(no_mapping_error())
         } else {
             Self::rfc_5649(slot, raw)

@@ -236,15 +236,16 @@ impl<T: Copy> OutBuffer<'_, T> {
 }
 
 impl<T: Copy> Output<'_, T> {
-    pub(crate) fn capacity(&self) -> Capacity {
-        if self.buffer.is_null() { Capacity::None } else { Capacity::Bytes(self.buffer.capacity) }
-    }
-
-    /// Writes a result and its length. If the result does not fit, this writes only the length that is needed. That is
-    /// a success if the caller has passed a null pointer to request the length, and an error otherwise.
-    pub(crate) fn put(mut self, result: Result<Vec<T>, Error>) -> Result<(), Error> {
-        let capacity = self.capacity();
-        match result.and_then(|values| self.buffer.append(&values).map(|()| values.len())) {
+    /// Calls `produce` with the buffer's capacity, and writes its result and the result's length. If the result does
+    /// not fit, this writes only the length that is needed. That is a success if the caller has passed a null pointer
+    /// to request the length, and an error otherwise.
+    pub(crate) fn put(
+        mut self,
+        produce: impl FnOnce(Capacity) -> Result<Vec<T>, Error>,
+    ) -> Result<(), Error> {
+        let capacity =
+            if self.buffer.is_null() { Capacity::None } else { Capacity::Bytes(self.buffer.capacity) };
+        match produce(capacity).and_then(|values| self.buffer.append(&values).map(|()| values.len())) {
             Ok(written) => self.length.write(count(written)),
             Err(Error::TooShort(needed)) => {
                 self.length.write(count(needed))?;

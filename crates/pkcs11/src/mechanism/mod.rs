@@ -100,7 +100,7 @@ impl Mechanism<'_> {
 /// lists them even while it rejects them, and so does a slot whose cluster emulates one of AWS's types. Any other slot
 /// lists them only if they work.
 fn listed(slot: &Slot) -> impl Iterator<Item = &'static Row> + use<> {
-    let lists_all = slot.has_aws_type() || slot.key_wrap_mapping != KeyWrapMapping::None;
+    let lists_all = slot.has_aws_type() || slot.config.key_wrap_mapping() != KeyWrapMapping::None;
     MECHANISMS
         .iter()
         .filter(move |row| lists_all || !matches!(row.kind, CKM_AES_KEY_WRAP | CKM_AES_KEY_WRAP_PAD))
