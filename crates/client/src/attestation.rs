@@ -54,31 +54,29 @@ pub async fn attest(
         return Err(AttestationError::NoHolder);
     }
     for number in holders {
-        let is_valid = verify_attestation(cluster, *number, handles, as_expected).await?;
-        if is_valid != Some(true) {
+        if !verify_attestation(cluster, *number, handles, as_expected).await? {
             return Err(AttestationError::Wrong(*number));
         }
     }
     Ok(())
 }
 
-/// Requests one HSM's attestation, and returns whether its statement matches the request. Returns `None` if the
-/// statement cannot be checked or read, or is not signed by the cluster.
+/// Requests one HSM's attestation, and returns whether its statement is signed by the cluster and matches the request.
 async fn verify_attestation(
     cluster: &mut Cluster,
     number: usize,
     handles: &[KeyHandle],
     as_expected: AsExpected<'_>,
-) -> Result<Option<bool>, AttestationError> {
+) -> Result<bool, AttestationError> {
     let mut nonce = [0; 32];
     if rand::fill(&mut nonce).is_err() {
-        return Ok(None);
+        return Ok(false);
     }
     let attestation = fetch(cluster, number, Attest { handles: handles.to_vec(), nonce }).await?;
     let kind = CertificateKind::ClusterByCustomer;
     let certificate = fetch(cluster, number, GetCertificate { kind }).await?;
-    let Some(server) = cluster.servers().get(number) else { return Ok(None) };
-    Ok(verified_statement(server, &certificate, &attestation).await.map(|statement| {
+    let Some(server) = cluster.servers().get(number) else { return Ok(false) };
+    Ok(verified_statement(server, &certificate, &attestation).await.is_some_and(|statement| {
         let described: Vec<KeyHandle> = statement.keys.iter().map(|(handle, _)| *handle).collect();
         statement.nonce == nonce
             && Some(statement.hsm_id.as_str()) == server.hsm_id()

@@ -170,7 +170,8 @@ pub(crate) async fn change_prepared<O: Operation>(
     let mut collector = Collector { results: BTreeMap::new(), is_vetoed: false, if_unavailable };
     let changed = cluster.change(scope, request, &mut collector).await;
     let is_unchanged = collector.is_vetoed && changed.done.is_empty() && changed.unknown.is_empty();
-    if is_unchanged { Err(collector.results()) } else { Ok(collector.results()) }
+    let results = collector.results.into_iter().collect();
+    if is_unchanged { Err(results) } else { Ok(results) }
 }
 
 /// Returns the error for an HSM that was not asked to execute a request, for example because another HSM refused the
@@ -196,12 +197,6 @@ struct Collector<R> {
     if_unavailable: Choice,
 }
 
-impl<R> Collector<R> {
-    fn results(self) -> ServerResults<R> {
-        self.results.into_iter().collect()
-    }
-}
-
 impl<O: Operation> Supervisor<O> for Collector<O::Reply> {
     fn failed(&mut self, server: &Server, error: &ServerError) -> Choice {
         self.results.insert(server.number(), Err(error.clone()));
@@ -225,8 +220,7 @@ async fn delete_spent_tokens(cluster: &mut Cluster, executor: usize) {
     if cluster.approved.is_empty() {
         return;
     }
-    let response = send_to_each(cluster, &[executor], ListTokens).await.unwrap_or_default().pop();
-    let remaining = response.and_then(|(_, rows)| rows.ok()).unwrap_or_default();
+    let remaining = send_to_one(cluster, executor, ListTokens).await.unwrap_or_default();
     let is_spent = |file: &mut Vec<u8>| {
         !Token::parse_file(file)
             .unwrap_or_default()

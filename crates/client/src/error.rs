@@ -120,10 +120,9 @@ impl Missed {
         }
     }
 
-    /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, returns
-    /// `otherwise(self)`.
-    pub(crate) fn refusal_or(self, otherwise: fn(Self) -> Error) -> Error {
-        self.first_refusal().map_or_else(|| otherwise(self), Error::Refused)
+    /// Returns the first refusal, because the other HSMs would refuse too. Without a refusal, the HSMs are unreachable.
+    pub(crate) fn into_error(self) -> Error {
+        self.first_refusal().map_or(Error::Unreachable(self), Error::Refused)
     }
 
     fn first_refusal(&self) -> Option<Refusal> {

@@ -205,25 +205,13 @@ async fn copy_until(
 /// The pause between two attempts to copy new keys.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive.
+/// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive. `copies` gets each HSM's result, and
+/// the copies that a rollback would have to delete.
 async fn copy_to_lacking(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let lacking = copies.commit.lacking(&cluster.server_numbers());
-    let results = copy_to(cluster, copies, from, handles, &lacking).await;
-    copies.commit.record(results);
-}
-
-/// Sends copies of the keys to the HSMs in `scope`, and returns each HSM's result. It also notes the copies that a
-/// rollback would have to delete.
-async fn copy_to(
-    cluster: &mut Cluster,
-    copies: &mut Copies,
-    from: usize,
-    handles: &[KeyHandle],
-    scope: &[usize],
-) -> Vec<(usize, Result<(), CopyError>)> {
     let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, OnConflict::Commit)).collect();
     let mut destinations: Vec<_> =
-        scope.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
+        lacking.iter().map(|number| Destination::new(*number, wanted.clone())).collect();
     let batches = handles.iter().map(|handle| vec![*handle]).collect();
     let interrupt = cluster.interrupt().clone();
     let control = Control { after_failure: AfterFailure::GiveUp, interrupt: &interrupt, progress: &|_| () };
@@ -233,17 +221,11 @@ async fn copy_to(
         Err(error) => Some(ServerError::Refused(error.refusal())),
     };
 
-    let mut results = Vec::new();
     for destination in destinations {
         // The keys in `destination.equal` are left out here: they were there before, so a rollback must not delete
         // them.
-        copies.made.extend(
-            destination
-                .copied
-                .iter()
-                .chain(&destination.in_doubt)
-                .map(|handle| (destination.number, *handle)),
-        );
+        let made = destination.copied.iter().chain(&destination.in_doubt);
+        copies.made.extend(made.map(|handle| (destination.number, *handle)));
 
         let is_complete = destination.copied.len().saturating_add(destination.equal.len()) == handles.len();
         let copied = match (destination.failed.into_iter().next(), destination.lost) {
@@ -253,10 +235,8 @@ async fn copy_to(
             // The source did not return all keys.
             (None, None) => Err(CopyError::Failed(source_error.clone().unwrap_or(ServerError::Interrupted))),
         };
-        results.push((destination.number, copied));
+        copies.commit.record([(destination.number, copied)]);
     }
-
-    results
 }
 
 /// Deletes the copies that were made.

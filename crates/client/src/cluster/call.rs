@@ -76,8 +76,10 @@ impl Cluster {
         &mut self,
         requests: &[(usize, PreparedRequest<O>)],
     ) -> impl Future<Output = Vec<CompletedCall<O::Reply>>> + use<O> {
-        let calls: Vec<_> =
-            requests.iter().map(|(number, request)| self.call::<O, Execute>(*number, request)).collect();
+        let calls: Vec<_> = requests
+            .iter()
+            .map(|(number, request)| self.call::<O, Execute>(*number, request, None))
+            .collect();
         async move { join_all(calls).await.into_iter().map(RawCall::decode::<O, Execute>).collect() }
     }
 
@@ -86,29 +88,24 @@ impl Cluster {
         completed.into_iter().map(|completed| self.complete(completed)).collect()
     }
 
-    /// Returns a call that sends a request to one server, as a dry run or for execution, depending on `K`.
+    /// Returns a call that sends a request to one server, as a dry run or for execution, depending on `K`. With a
+    /// `reservation`, the call also takes or releases a reservation on what the request changes.
     pub(super) fn call<O: Operation, K: RoundKind<O>>(
-        &mut self,
-        number: usize,
-        request: &PreparedRequest<O>,
-    ) -> CallFuture {
-        // The protocol has no flag for a request that injected faults must not count. But HSMs do not count a request
-        // with `Reservation::Retake`, so that serves as the flag. It has no other effect on an unordered request, which
-        // is one that conflicts with no other client's change and so has nothing to reserve.
-        let reservation = (self.is_uncounted && request.resource.is_none()).then_some(Reservation::Retake);
-        self.call_reserving::<O, K>(number, request, reservation)
-    }
-
-    /// Like [`call`](Self::call), but also takes or releases a reservation on what the request changes.
-    pub(super) fn call_reserving<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
         request: &PreparedRequest<O>,
         reservation: Option<Reservation>,
     ) -> CallFuture {
+        // The protocol has no flag for a request that injected faults must not count. But HSMs do not count a request
+        // with `Reservation::Retake`, so that serves as the flag. It has no other effect on an unordered request, which
+        // is one that conflicts with no other client's change and so has nothing to reserve.
+        let uncounted = (self.is_uncounted && request.resource.is_none()).then_some(Reservation::Retake);
+        let reservation = reservation.or(uncounted);
+
         let context = request.context.as_ref().filter(|_| K::IS_COMMIT).and_then(OnceLock::get).cloned();
         let terms = Terms { keys: request.keys.clone(), reservation, context };
-        let call = K::encoded(request, number);
+        let variant = request.for_server(number);
+        let call = if K::IS_COMMIT { variant.commit.clone() } else { variant.dry_run.clone() };
         let login = request.login.clone();
         let is_commit = K::IS_COMMIT && O::EFFECT == Effect::Change;
 

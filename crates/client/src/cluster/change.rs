@@ -290,29 +290,24 @@ impl Cluster {
                         supervisor.done(server, reply);
                     }
                 }
-                Err((ServerError::NoAnswer(_), _)) => outcome.unknown.push(number),
-                Err((error, _)) => outcome.missing.push((number, error)),
+                Err(ServerError::NoAnswer(_)) => outcome.unknown.push(number),
+                Err(error) => outcome.missing.push((number, error)),
             }
         }
         outcome
     }
 
     /// Retries a commit on one server for as long as it fails and the supervisor chooses to retry. `result` is that of
-    /// the first attempt. A failure is returned with the supervisor's last choice.
+    /// the first attempt.
     async fn settle_commit<O: Operation>(
         &mut self,
         number: usize,
         mut result: ServerResult<O::Reply>,
         request: &PreparedRequest<O>,
         supervisor: &mut impl Supervisor<O>,
-    ) -> Result<O::Reply, (ServerError, Choice)> {
+    ) -> ServerResult<O::Reply> {
         let mut no_answer_error = None;
-        loop {
-            let error = match result {
-                Ok(reply) => return Ok(reply),
-                Err(error) => error,
-            };
-
+        while let Err(error) = result {
             let choice = self.choice_after::<O>(number, &error, supervisor);
             if matches!(error, ServerError::NoAnswer(_)) {
                 // The server may have made the change, and only a later success settles that. A later refusal does not,
@@ -321,11 +316,12 @@ impl Cluster {
                 no_answer_error = Some(error.clone());
             }
             if choice != Choice::Retry {
-                return Err((no_answer_error.unwrap_or(error), choice));
+                return Err(no_answer_error.unwrap_or(error));
             }
 
             result = self.retry::<O, Execute>(number, request, supervisor).await;
         }
+        result
     }
 
     /// Lets the supervisor decide about a server's failure.

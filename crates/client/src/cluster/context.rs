@@ -1,6 +1,6 @@
 //! Collects the context of a change from the servers' dry runs. [`protocol::dots`] explains what it is for.
 
-use super::{Cluster, PreparedRequest};
+use super::{Cluster, PreparedRequest, successful};
 use protocol::Operation;
 use protocol::dots::ChangeContext;
 
@@ -28,20 +28,14 @@ impl Cluster {
             };
             let others: Vec<_> = self.server_numbers().into_iter().filter(is_other).collect();
             let results = self.release(&others, request).await;
-            let responding: Vec<_> = others
-                .into_iter()
-                .zip(results)
-                .filter_map(|(number, result)| result.ok().map(|()| number))
-                .collect();
-            self.join_contexts(&responding, &mut context);
+            self.join_contexts(&successful(&others, &results), &mut context);
         }
         slot.get_or_init(|| context);
     }
 
     fn join_contexts(&self, servers: &[usize], context: &mut ChangeContext) {
-        servers
-            .iter()
-            .filter_map(|number| self.servers.get(*number))
-            .for_each(|server| context.join(&server.context));
+        for server in servers.iter().filter_map(|number| self.servers.get(*number)) {
+            context.join(&server.context);
+        }
     }
 }

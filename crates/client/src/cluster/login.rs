@@ -29,10 +29,7 @@ pub(super) enum LoginEffect {
 
 impl LoginEffect {
     pub(super) fn of(request: &Request) -> Self {
-        if let Request::Login(login) = request {
-            return Self::LoggedIn(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
-        }
-        if let Request::ResumeLogin(ResumeLogin { login, .. }) = request {
+        if let Request::Login(login) | Request::ResumeLogin(ResumeLogin { login, .. }) = request {
             return Self::LoggedIn(LoggedInUser { user_type: login.user_type, name: login.name.clone() });
         }
         if let Request::JoinLogin(join) = request {

@@ -78,6 +78,7 @@ use tracing::{Instrument, debug, debug_span};
 
 use crate::interrupt::Interrupt;
 use protocol::Operation;
+use protocol::message::Reservation;
 use server::Attempt;
 use wire::Limits;
 
@@ -100,6 +101,7 @@ pub use users::{authenticated_users, authenticated_users_uncounted};
 
 pub(crate) use close::{CLOSE_WAIT, EndingLogins};
 pub(crate) use identity::{ClusterIdentity, foreign};
+pub(crate) use result::successful;
 pub(crate) use wait_policy::WaitPolicy;
 
 use call::{CallFuture, RawCall};
@@ -317,7 +319,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<()>> {
-        self.call_all::<O, DryRun>(scope, request).await
+        self.call_all::<O, DryRun>(scope, request, None).await
     }
 
     /// Executes a request on these servers concurrently, and returns the results in the order of `scope`. A server that
@@ -328,7 +330,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        self.call_all::<O, Execute>(scope, request).await
+        self.call_all::<O, Execute>(scope, request, None).await
     }
 
     /// Executes an operation on these servers concurrently, without a dry run. This is meant for operations that change
@@ -365,7 +367,7 @@ impl Cluster {
         let calls = scope
             .iter()
             .enumerate()
-            .map(|(position, number)| indexed(position, self.call::<O, Execute>(*number, &first)));
+            .map(|(position, number)| indexed(position, self.call::<O, Execute>(*number, &first, None)));
         let mut calls: FuturesUnordered<_> = calls.collect();
 
         while let Some((position, completed)) = calls.next().await {
@@ -374,10 +376,8 @@ impl Cluster {
             match result {
                 Ok(page) => {
                     if let Some(more) = next(&page) {
-                        calls.push(indexed(
-                            position,
-                            self.call::<O, Execute>(*number, &PreparedRequest::new(more)?),
-                        ));
+                        let call = self.call::<O, Execute>(*number, &PreparedRequest::new(more)?, None);
+                        calls.push(indexed(position, call));
                     }
                     if let Ok(pages) = pages {
                         pages.push(page);
@@ -417,8 +417,9 @@ impl Cluster {
         &mut self,
         scope: &[usize],
         request: &PreparedRequest<O>,
+        reservation: Option<Reservation>,
     ) -> Vec<ServerResult<K::Reply>> {
-        let calls: Vec<_> = scope.iter().map(|number| self.call::<O, K>(*number, request)).collect();
+        let calls = scope.iter().map(|number| self.call::<O, K>(*number, request, reservation)).collect();
         let completed = self.gather(scope, calls, K::no_response).await;
         completed.into_iter().map(|raw| self.complete(raw.decode::<O, K>())).collect()
     }
@@ -428,7 +429,7 @@ impl Cluster {
         number: usize,
         request: &PreparedRequest<O>,
     ) -> ServerResult<K::Reply> {
-        let result = self.call_all::<O, K>(&[number], request).await.pop();
+        let result = self.call_all::<O, K>(&[number], request, None).await.pop();
         result.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
     }
 }

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 use aws_lc_rs::rand;
 use tokio::time::timeout;
 
-use super::round::{DryRun, RoundKind};
-use super::{Cluster, PreparedRequest, ServerError, ServerResult};
+use super::round::DryRun;
+use super::{Cluster, PreparedRequest, ServerError, ServerResult, successful};
 use protocol::message::Reservation;
 use protocol::{Operation, Refusal};
 
@@ -43,13 +43,8 @@ impl Cluster {
 
         loop {
             let sent = Instant::now();
-            let results = self.dry_run_with(scope, request, reservation).await;
-            let granting: Vec<_> = scope
-                .iter()
-                .zip(&results)
-                .filter(|(_, result)| result.is_ok())
-                .map(|(number, _)| *number)
-                .collect();
+            let results = self.call_all::<O, DryRun>(scope, request, Some(reservation)).await;
+            let granting = successful(scope, &results);
             if granting.len() == scope.len() {
                 return (results, Some(sent));
             }
@@ -94,7 +89,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<()>> {
-        self.dry_run_with(scope, request, Reservation::Release).await
+        self.call_all::<O, DryRun>(scope, request, Some(Reservation::Release)).await
     }
 
     /// Commits a reserved change.
@@ -119,20 +114,6 @@ impl Cluster {
             }
         }
         results
-    }
-
-    async fn dry_run_with<O: Operation>(
-        &mut self,
-        scope: &[usize],
-        request: &PreparedRequest<O>,
-        reservation: Reservation,
-    ) -> Vec<ServerResult<()>> {
-        let calls = scope
-            .iter()
-            .map(|number| self.call_reserving::<O, DryRun>(*number, request, Some(reservation)))
-            .collect();
-        let raw = self.gather(scope, calls, <DryRun as RoundKind<O>>::no_response).await;
-        raw.into_iter().map(|raw| self.complete(raw.decode::<O, DryRun>())).collect()
     }
 }
 

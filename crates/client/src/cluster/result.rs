@@ -39,3 +39,8 @@ impl ServerError {
         }
     }
 }
+
+/// Returns the servers of a scope whose request has succeeded. `results` must be in the order of `scope`.
+pub(crate) fn successful<R>(scope: &[usize], results: &[ServerResult<R>]) -> Vec<usize> {
+    scope.iter().zip(results).filter(|(_, result)| result.is_ok()).map(|(number, _)| *number).collect()
+}

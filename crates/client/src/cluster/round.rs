@@ -3,9 +3,7 @@
 
 use std::fmt::Display;
 
-use bytes::Bytes;
-
-use super::{PreparedRequest, ServerError, ServerResult};
+use super::{ServerError, ServerResult};
 use protocol::{Effect, Operation, message};
 
 /// One of the two rounds.
@@ -15,9 +13,6 @@ pub(super) trait RoundKind<O: Operation> {
 
     /// Whether this is [`Execute`], as opposed to [`DryRun`].
     const IS_COMMIT: bool;
-
-    /// Returns the bytes to send to a server.
-    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes;
 
     /// Decodes the response to this round; `None` if it belongs to another round or operation.
     fn decode(response: message::Response) -> Option<ServerResult<Self::Reply>>;
@@ -37,10 +32,6 @@ impl<O: Operation> RoundKind<O> for DryRun {
 
     const IS_COMMIT: bool = false;
 
-    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes {
-        request.for_server(number).dry_run.clone()
-    }
-
     fn decode(response: message::Response) -> Option<ServerResult<()>> {
         match response {
             Err(refusal) => Some(Err(ServerError::Refused(refusal))),
@@ -59,10 +50,6 @@ impl<O: Operation> RoundKind<O> for Execute {
     type Reply = O::Reply;
 
     const IS_COMMIT: bool = true;
-
-    fn encoded(request: &PreparedRequest<O>, number: usize) -> Bytes {
-        request.for_server(number).commit.clone()
-    }
 
     fn decode(response: message::Response) -> Option<ServerResult<O::Reply>> {
         match response {

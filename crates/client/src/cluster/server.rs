@@ -288,13 +288,7 @@ impl Server {
     /// Returns why the server is in limited commands mode, if it is.
     #[must_use]
     pub fn limitation(&self) -> Option<&Limitation> {
-        match &self.state {
-            ConnectionState::Limited(limitation) => Some(limitation),
-            ConnectionState::Untried
-            | ConnectionState::Trusted(_)
-            | ConnectionState::Down(_)
-            | ConnectionState::Misdirected(_) => None,
-        }
+        if let ConnectionState::Limited(limitation) = &self.state { Some(limitation) } else { None }
     }
 
     /// Returns the notice that came with the HSM's last response. Returns `None` if there is no link.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Connection, Coverage};
-use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError, WaitPolicy};
+use crate::cluster::{Cluster, LoggedInUser, PreparedRequest, ServerError, WaitPolicy, successful};
 use crate::dispatch::send_to_one;
 use crate::login::{SharedLogin, warn_if_refused};
 use crate::tokens::{self, TokenError};
@@ -45,7 +45,7 @@ impl Connection {
                 return Err(Error::PartialLogin(refused));
             }
             warn_if_refused(&login.password, &results);
-            return Err(self.missed(&results).refusal_or(Error::Unreachable));
+            return Err(self.missed(&results).into_error());
         }
         for number in self.cluster.server_numbers().into_iter().filter(|number| !accepted.contains(number)) {
             // The member may still have the earlier login, so its link is dropped.
@@ -76,11 +76,7 @@ impl Connection {
         let ready = self.ready_members();
         self.cluster.wait_policy = WaitPolicy::AtMost(LOGOUT_WAIT);
         let results = self.cluster.execute(&ready, &logout).await;
-        let logged_out: Vec<_> = ready
-            .into_iter()
-            .zip(results)
-            .filter_map(|(number, result)| result.ok().map(|()| number))
-            .collect();
+        let logged_out = successful(&ready, &results);
         for number in self.cluster.server_numbers().into_iter().filter(|number| !logged_out.contains(number))
         {
             self.cluster.disconnect(number).await;
@@ -147,7 +143,7 @@ impl Connection {
             let _ = send_to_one(&mut separate, 0, Logout).await;
         }
         separate.close().await;
-        result.map_err(|error| Missed(vec![(self.name(number), error)]).refusal_or(Error::Unreachable))
+        result.map_err(|error| Missed(vec![(self.name(number), error)]).into_error())
     }
 
     /// Gets a quorum token from each member that responds. If the operation to approve concerns `keys`, only the
@@ -179,7 +175,7 @@ impl Connection {
         let submission = tokens::approve(self.for_fan_out(), &ready, vec![approval]).await?;
         self.update_health();
         let results_of_both_rounds = [submission.rehearsed, submission.performed].concat().concat();
-        match self.missed(&results_of_both_rounds).refusal_or(Error::Unreachable) {
+        match self.missed(&results_of_both_rounds).into_error() {
             Error::Refused(refusal) if refusal != Refusal::AlreadyApproved => Err(Error::Refused(refusal)),
             // The approved operation itself reports the HSMs that do not respond.
             _ => Ok(()),

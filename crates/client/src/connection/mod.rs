@@ -334,11 +334,7 @@ impl Connection {
             .filter(is_relevant)
             .map(|(number, error)| (self.name(*number), error.clone()))
             .collect();
-        if missed.is_empty() {
-            Error::Refused(Refusal::InvalidHandle)
-        } else {
-            Missed(missed).refusal_or(Error::Unreachable)
-        }
+        if missed.is_empty() { Error::Refused(Refusal::InvalidHandle) } else { Missed(missed).into_error() }
     }
 
     /// Returns the failures among these results, with the members' names.

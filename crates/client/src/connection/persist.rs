@@ -28,7 +28,7 @@ impl Connection {
         if self.are_too_many_absent() {
             self.prepare(ProbeEffort::Thorough).await;
             if self.are_too_many_absent() {
-                return Err(Error::NotStarted(self.missed_besides(&self.ready_members())));
+                return Err(Error::NotStarted(self.unreached()));
             }
             location = self.location(key).await?;
         }

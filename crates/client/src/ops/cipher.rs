@@ -251,7 +251,7 @@ impl Client {
     ) -> Result<CipherOutput, Error> {
         let mechanism = CipherMechanism::AesGcm(gcm);
         if direction == Direction::Encrypt {
-            let encrypted = self.send_encrypt(key, mechanism, data)?;
+            let encrypted = self.send_encrypt(key, mechanism, data, Position::First)?;
             let generated = encrypted.iv.as_slice().try_into().map_err(|_| Error::BadResponse)?;
             return Ok(match iv {
                 GcmIv::Prefixed => CipherOutput { bytes: [encrypted.iv, encrypted.bytes].concat(), iv: None },
@@ -267,7 +267,7 @@ impl Client {
             }
         };
         let encrypted = WrappedBytes { bytes: ciphertext.to_vec(), iv: iv.to_vec() };
-        Ok(CipherOutput { bytes: self.send_decrypt(key, &mechanism, &encrypted)?, iv: None })
+        Ok(CipherOutput { bytes: self.send_decrypt(key, mechanism, encrypted, Position::First)?, iv: None })
     }
 }
 

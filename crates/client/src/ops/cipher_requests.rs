@@ -20,18 +20,11 @@ impl Client {
         data: &[u8],
         position: Position,
     ) -> Result<Vec<u8>, Error> {
-        let encrypted = || WrappedBytes { bytes: data.to_vec(), iv: Vec::new() };
-        match (direction, position) {
-            (Direction::Encrypt, Position::First) => Ok(self.send_encrypt(key, mechanism, data)?.bytes),
-            (Direction::Encrypt, Position::More) => {
-                Ok(self.send(&[key], EncryptMore(encrypt_request(key, mechanism, data)))?.bytes)
-            }
-            (Direction::Decrypt, Position::First) => self.send_decrypt(key, &mechanism, &encrypted()),
-            (Direction::Decrypt, Position::More) => {
-                let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
-                let request =
-                    DecryptMore(decrypt_request(key, mechanism, encrypted(), one_time_key.expose()));
-                one_time_key.open(self.send(&[key], request)?).map_err(|_| Error::BadResponse)
+        match direction {
+            Direction::Encrypt => Ok(self.send_encrypt(key, mechanism, data, position)?.bytes),
+            Direction::Decrypt => {
+                let encrypted = WrappedBytes { bytes: data.to_vec(), iv: Vec::new() };
+                self.send_decrypt(key, mechanism, encrypted, position)
             }
         }
     }
@@ -41,8 +34,13 @@ impl Client {
         key: &Key,
         mechanism: CipherMechanism,
         data: &[u8],
+        position: Position,
     ) -> Result<WrappedBytes, Error> {
-        self.send(&[key], encrypt_request(key, mechanism, data))
+        let request = Encrypt { key: key.handle, mechanism, data: SecretBytes::new(data.to_vec().into()) };
+        match position {
+            Position::First => self.send(&[key], request),
+            Position::More => self.send(&[key], EncryptMore(request)),
+        }
     }
 
     /// Decrypts data in one request. The request carries a fresh key, with which the HSM encrypts (*seals*) the
@@ -50,24 +48,17 @@ impl Client {
     pub(super) fn send_decrypt(
         &self,
         key: &Key,
-        mechanism: &CipherMechanism,
-        encrypted: &WrappedBytes,
+        mechanism: CipherMechanism,
+        encrypted: WrappedBytes,
+        position: Position,
     ) -> Result<Vec<u8>, Error> {
         let one_time_key = OneTimeKey::new().map_err(|_| Error::Random)?;
-        let request = decrypt_request(key, mechanism.clone(), encrypted.clone(), one_time_key.expose());
-        one_time_key.open(self.send(&[key], request)?).map_err(|_| Error::BadResponse)
+        let request =
+            Decrypt { key: key.handle, mechanism, encrypted, recipient: one_time_key.expose().to_vec() };
+        let sealed = match position {
+            Position::First => self.send(&[key], request)?,
+            Position::More => self.send(&[key], DecryptMore(request))?,
+        };
+        one_time_key.open(sealed).map_err(|_| Error::BadResponse)
     }
-}
-
-fn encrypt_request(key: &Key, mechanism: CipherMechanism, data: &[u8]) -> Encrypt {
-    Encrypt { key: key.handle, mechanism, data: SecretBytes::new(data.to_vec().into()) }
-}
-
-fn decrypt_request(
-    key: &Key,
-    mechanism: CipherMechanism,
-    encrypted: WrappedBytes,
-    recipient: &[u8],
-) -> Decrypt {
-    Decrypt { key: key.handle, mechanism, encrypted, recipient: recipient.to_vec() }
 }

@@ -5,6 +5,7 @@
 
 use zeroize::Zeroizing;
 
+use super::blocks::Position;
 use super::creation::NewKey;
 use crate::connection::Creation;
 use crate::{Client, Connection, Error, Key};
@@ -62,11 +63,10 @@ impl Client {
     pub fn export_key(&self, key: &Key) -> Result<Zeroizing<Vec<u8>>, Error> {
         // If `key` is a session key, it exists on one HSM only, so the transport key must be generated on that HSM.
         let transport_key = self.run(async |connection| generate_transport_key(connection, key).await)?;
+        let mechanism = CipherMechanism::AesGcm(Gcm::default());
         let value = self
             .wrap_key(&transport_key, WrapMechanism::AesGcm(Gcm::default()), key)
-            .and_then(|wrapped| {
-                self.send_decrypt(&transport_key, &CipherMechanism::AesGcm(Gcm::default()), &wrapped)
-            })
+            .and_then(|wrapped| self.send_decrypt(&transport_key, mechanism, wrapped, Position::First))
             .map(Zeroizing::new);
         if let Err(error) = self.run(async |connection| connection.discard(&transport_key).await) {
             tracing::warn!("a transport key stays until the logout: {error}");
