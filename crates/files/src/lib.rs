@@ -60,7 +60,7 @@ pub use scratch::{Protection, content_at_risk, is_private_der, path_for_others, 
 pub use space::{UnusualSpace, is_comment};
 use standard_stream::is_descriptor_path;
 pub use standard_stream::{StdoutRule, write_blocking};
-pub use store::{check_not_store, is_store};
+pub use store::{BACKUP_MAGIC, check_not_store, is_backup, is_store};
 pub use stream::TextReader;
 pub use text::{Text, read_regular_text, read_text, read_text_or_pipe};
 pub use tilde::{TILDE_HINT, is_unexpanded};
@@ -230,8 +230,8 @@ pub fn open(path: impl AsRef<Path>) -> io::Result<File> {
 /// Returns whether a path, such as `/dev/stdin`, refers to standard input while that is not a terminal.
 #[must_use]
 pub fn is_standard_input(path: &str) -> bool {
-    let file_id = |path: &str| fs::metadata(path).map(|found| (found.dev(), found.ino())).ok();
-    !io::stdin().is_terminal() && file_id(path).is_some_and(|id| Some(id) == file_id("/dev/fd/0"))
+    let is_stdin = |id| Some(id) == FileId::of(Path::new("/dev/fd/0"));
+    !io::stdin().is_terminal() && FileId::of(Path::new(path)).is_some_and(is_stdin)
 }
 
 /// Returns whether a path names standard input, standard output or standard error, directly or through symbolic links.
@@ -313,11 +313,9 @@ pub fn exists(path: &str) -> bool {
 /// Returns whether two paths refer to the same file. The file need not exist yet: `w` and `./w` are always the same.
 #[must_use]
 pub fn is_same(path: &str, other: &str) -> bool {
-    let file_id = |path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
-    match (file_id(path), file_id(other)) {
-        (Ok(one), Ok(two)) => one == two,
-        (Ok(_), Err(_)) | (Err(_), Ok(_)) => false,
-        (Err(_), Err(_)) => place_of_new_file(Path::new(path)) == place_of_new_file(Path::new(other)),
+    match (FileId::of(Path::new(path)), FileId::of(Path::new(other))) {
+        (None, None) => place_of_new_file(Path::new(path)) == place_of_new_file(Path::new(other)),
+        (id, other_id) => id == other_id,
     }
 }
 
@@ -441,17 +439,6 @@ pub fn check_write(path: &str) -> Result<(), AccessError> {
         _ => Ok(()),
     }
 }
-
-/// Returns whether a regular file begins like a backup of `hsmd backup`.
-#[must_use]
-pub fn is_backup(path: &Path) -> bool {
-    let mut start = [0; BACKUP_MAGIC.len()];
-    let read = |mut file: File| file.read_exact(&mut start);
-    path.is_file() && File::open(path).and_then(read).is_ok() && start == *BACKUP_MAGIC
-}
-
-/// The bytes with which the backups of all releases begin.
-pub const BACKUP_MAGIC: &[u8; 7] = b"CHSMBAK";
 
 /// Prepares a [`write`](write()). Also returns the path to which the thread's [`Protection`] directs that write.
 fn stage_write(path: &Path, content: &[u8], readers: Readers) -> Result<(PathBuf, StagedFile), AccessError> {

@@ -3,7 +3,7 @@
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read};
 use std::os::fd::AsFd;
-use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -12,17 +12,17 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::OFlags;
 
 use crate::descriptor::refuse_unless_inherited;
-use crate::{AccessError, is_standard_input};
+use crate::{AccessError, FileId, is_standard_input};
 
-/// The device and inode numbers of the pipes from which the program reads scripts of commands. The list is shared by
-/// all threads, because a read on any thread would take data away from the script.
-static SCRIPTS: Mutex<Vec<(u64, u64)>> = Mutex::new(Vec::new());
+/// The pipes from which the program reads scripts of commands. The list is shared by all threads, because a read on any
+/// thread would take data away from the script.
+static SCRIPTS: Mutex<Vec<FileId>> = Mutex::new(Vec::new());
 
 /// Notes that the program reads its commands from `path`. If the path is a pipe, this crate refuses to read that pipe
 /// from now on. Otherwise a command that names the pipe as its input file would get the following commands, or nothing,
 /// as its data.
 pub fn reserve_for_script(path: impl AsRef<Path>) {
-    let pipe = fs::metadata(path).ok().filter(is_pipe).map(|pipe| (pipe.dev(), pipe.ino()));
+    let pipe = fs::metadata(path).ok().filter(is_pipe).map(FileId::from);
     let mut scripts = scripts();
     if let Some(pipe) = pipe
         && !scripts.contains(&pipe)
@@ -31,7 +31,7 @@ pub fn reserve_for_script(path: impl AsRef<Path>) {
     }
 }
 
-fn scripts() -> MutexGuard<'static, Vec<(u64, u64)>> {
+fn scripts() -> MutexGuard<'static, Vec<FileId>> {
     SCRIPTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -45,7 +45,7 @@ pub(crate) fn is_pipe(file: &Metadata) -> bool {
 pub(crate) fn open(path: &Path, flags: OFlags) -> io::Result<File> {
     refuse_unless_inherited(path)?;
     let file = fs::metadata(path)?;
-    if scripts().contains(&(file.dev(), file.ino())) {
+    if scripts().contains(&FileId::from(file.clone())) {
         return Err(io::Error::other("this pipe carries the commands"));
     }
     // A socket cannot be opened by its path. If it is standard input, duplicate that descriptor instead.

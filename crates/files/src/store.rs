@@ -8,8 +8,8 @@ use std::path::Path;
 
 use crate::layout::SETTINGS;
 
-/// The first bytes of a backup of any release.
-const BACKUP_SIGNATURE: &[u8] = b"CHSMBAK";
+/// The bytes with which the backups of all releases begin.
+pub const BACKUP_MAGIC: &[u8; 7] = b"CHSMBAK";
 /// The first bytes of a redb database, such as `hsm.redb`.
 const DATABASE_SIGNATURE: &[u8] = b"redb\x1a\x0a\xa9\x0d\x0a";
 const HSM_KEYS: [&str; 3] = ["master.key", "family.key", "cluster.key"];
@@ -24,9 +24,15 @@ pub fn is_store(path: &Path) -> bool {
     // A key has no signature, and is recognized by its name and place. If the path is a symbolic link, either the link
     // or its target may have that name and place.
     begins_with(path, DATABASE_SIGNATURE)
-        || begins_with(path, BACKUP_SIGNATURE)
+        || is_backup(path)
         || is_key_path(path)
         || path.canonicalize().is_ok_and(|target| is_key_path(&target))
+}
+
+/// Returns whether a regular file begins like a backup of `hsmd backup`.
+#[must_use]
+pub fn is_backup(path: &Path) -> bool {
+    begins_with(path, BACKUP_MAGIC)
 }
 
 /// Checks that writing to a path would not damage a [store](is_store).
@@ -44,8 +50,8 @@ pub fn check_not_store(path: &Path) -> io::Result<()> {
 fn is_key_path(path: &Path) -> bool {
     let is_hsm_key =
         HSM_KEYS.iter().any(|name| path.ends_with(name)) && path.with_file_name(SETTINGS).exists();
-    let is_backup_key = path.extension().is_some_and(|extension| extension == "key")
-        && begins_with(&path.with_extension(""), BACKUP_SIGNATURE);
+    let is_backup_key =
+        path.extension().is_some_and(|extension| extension == "key") && is_backup(&path.with_extension(""));
     is_hsm_key || is_backup_key
 }
 

@@ -19,8 +19,8 @@ use crypto::oid::{DSA, EC, RSA};
 use der::asn1::{ContextSpecific, Null, OctetStringRef, UintRef};
 use der::{AnyRef, Decode, Encode, Reader, SliceReader, Tag, TagNumber, Tagged};
 use pkcs1::{RsaPrivateKeyRef, RsaPublicKeyRef};
-use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::SubjectPublicKeyInfoRef;
+use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
@@ -153,22 +153,13 @@ fn parse_block(block: pem::Pem) -> Result<(PrivateKey, Option<Reference>), KeyFi
         _ => return Err(KeyFileError::NotPrivate),
     };
     let key = PrivateKeyInfoRef::from_der(&pkcs8)?;
-    let key_type = key_type(&key)?;
+    let key_type = key_type(key.algorithm.oid).ok_or(UnsupportedKeyError::OtherKind)?;
+    if key_type == KeyType::Rsa {
+        // The key must be well-formed PKCS #1.
+        RsaPrivateKeyRef::from_der(key.private_key.as_bytes())?;
+    }
     let reference = Reference::parse(key_type, key.private_key.as_bytes());
     Ok((PrivateKey { key_type, pkcs8 }, reference))
-}
-
-/// Returns the type of a private key. For RSA, also checks that the key is well-formed PKCS #1.
-fn key_type(key: &PrivateKeyInfoRef<'_>) -> Result<KeyType, KeyFileError> {
-    match key.algorithm.oid {
-        RSA => {
-            RsaPrivateKeyRef::from_der(key.private_key.as_bytes())?;
-            Ok(KeyType::Rsa)
-        }
-        EC => Ok(KeyType::Ec),
-        DSA => Ok(KeyType::Dsa),
-        _ => Err(UnsupportedKeyError::OtherKind.into()),
-    }
 }
 
 /// Parses a public key from a file's content, and returns its SubjectPublicKeyInfo.
@@ -197,7 +188,11 @@ fn parse_spki(path: &str, text: &[u8]) -> Result<Vec<u8>, KeyFileError> {
 /// Returns the key type of a SubjectPublicKeyInfo, if it is RSA, EC or DSA.
 #[must_use]
 pub fn type_of_public(spki: &[u8]) -> Option<KeyType> {
-    match SubjectPublicKeyInfoRef::from_der(spki).ok()?.algorithm.oid {
+    key_type(SubjectPublicKeyInfoRef::from_der(spki).ok()?.algorithm.oid)
+}
+
+fn key_type(algorithm: ObjectIdentifier) -> Option<KeyType> {
+    match algorithm {
         RSA => Some(KeyType::Rsa),
         EC => Some(KeyType::Ec),
         DSA => Some(KeyType::Dsa),

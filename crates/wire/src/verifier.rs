@@ -113,16 +113,7 @@ pub enum IdentityError {
     OtherKey,
     /// The key type is unknown, or the certificate is missing or cannot be parsed.
     #[error("no usable client certificate and key ({0})")]
-    Unsupported(Error),
-}
-
-impl From<Error> for IdentityError {
-    fn from(error: Error) -> Self {
-        match error {
-            Error::InconsistentKeys(_) => Self::OtherKey,
-            error => Self::Unsupported(error),
-        }
-    }
+    Unsupported(#[from] Error),
 }
 
 /// Checks a client certificate before it is written to a configuration file.

@@ -54,7 +54,7 @@ pub struct ServerConfig {
     #[serde(default)]
     e2e_encryption: Option<E2e>,
     /// Whether the console connects to this HSM.
-    #[serde(default = "Switch::yes")]
+    #[serde(default)]
     enable: Switch,
     /// An IP address or a host name.
     pub hostname: String,
@@ -72,7 +72,7 @@ pub struct ServerConfig {
     #[serde(default = "default_port")]
     pub port: u16,
     /// Unused: TLS is always on.
-    #[serde(default = "Switch::yes")]
+    #[serde(default)]
     server_ssl: Switch,
     /// Unused: the TLS 1.3 cipher suites are fixed.
     #[serde(default)]
@@ -91,9 +91,10 @@ struct E2e {
 }
 
 /// A flag, which this format writes as `"yes"` or `"no"`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Switch {
+    #[default]
     Yes,
     No,
 }
@@ -272,19 +273,13 @@ impl ServerConfig {
 /// The location of `customerCA.crt` in AWS's user guide.
 const DEFAULT_OWNER_CERT_PATH: &str = "/opt/cloudhsm/etc/customerCA.crt";
 
-impl Switch {
-    fn yes() -> Self {
-        Self::Yes
-    }
-}
-
 impl Default for Scard {
     fn default() -> Self {
         Self { certificate: "cert-sc".to_owned(), enable: Switch::No, pkey: "pkey-sc".to_owned(), port: PORT }
     }
 }
 
-fn default_port() -> u16 {
+pub(super) fn default_port() -> u16 {
     PORT
 }
 

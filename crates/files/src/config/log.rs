@@ -41,9 +41,8 @@ impl Log {
             Some(_) | None => Rotation::NEVER,
         };
         let path = self.file().filter(|path| !crate::is_store(path))?;
-        let directory =
-            path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
         let name = path.file_name()?.to_str()?;
-        RollingFileAppender::builder().rotation(rotation).filename_prefix(name).build(directory).ok()
+        let builder = RollingFileAppender::builder().rotation(rotation).filename_prefix(name);
+        builder.build(crate::parent_directory(path)).ok()
     }
 }

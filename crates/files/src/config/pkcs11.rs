@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::console::{ConfigError, ServerConfig};
+use super::console::{ConfigError, ServerConfig, default_port};
 use super::format::{Format, explain};
 use super::home::Home;
 use super::log::Log;
@@ -310,10 +310,6 @@ impl Pkcs11Cluster {
 
 fn hsm1() -> String {
     "hsm1".to_owned()
-}
-
-fn default_port() -> u16 {
-    PORT
 }
 
 fn yes() -> bool {
