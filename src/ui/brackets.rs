@@ -20,10 +20,11 @@ pub(super) struct PasteFilter {
     /// The last bytes, while they may be the beginning of a mark.
     partial: Vec<u8>,
     /// Set between the start mark and the end mark of a paste.
-    is_open: bool,
-    has_opened: bool,
+    pub(super) is_open: bool,
+    /// Set once any paste has started.
+    pub(super) has_opened: bool,
     /// The number of bytes that have been passed on since the last pasted byte.
-    unmarked: usize,
+    pub(super) unmarked: usize,
 }
 
 impl PasteFilter {
@@ -59,31 +60,6 @@ impl PasteFilter {
         for byte in std::mem::take(&mut self.partial) {
             self.pass(byte, keys);
         }
-    }
-
-    /// Returns whether a paste has started, and its end has not arrived.
-    pub(super) fn is_open(&self) -> bool {
-        self.is_open
-    }
-
-    /// Returns whether any paste has started.
-    pub(super) fn has_opened(&self) -> bool {
-        self.has_opened
-    }
-
-    /// Returns how many bytes at the end of the input are no part of a paste.
-    pub(super) fn unmarked(&self) -> usize {
-        self.unmarked
-    }
-
-    /// Lowers the result of [`unmarked`](Self::unmarked) to at most `count`.
-    pub(super) fn limit_unmarked(&mut self, count: usize) {
-        self.unmarked = self.unmarked.min(count);
-    }
-
-    /// Stops expecting the end of a paste.
-    pub(super) fn close(&mut self) {
-        self.is_open = false;
     }
 
     /// Returns whether `partial`, which may be empty, and this byte together are a mark or its beginning.

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
+use rustyline::completion::Pair;
+
 use super::fold::truncate;
 use super::sanitize::shown;
 
@@ -48,23 +50,16 @@ impl Completion {
 /// Completes a line up to the cursor. It must offer nothing for a secret.
 pub(crate) type Complete = Rc<dyn Fn(&str) -> Completion>;
 
-/// A completion, ready for the line editor.
-pub(super) struct Suggestion {
-    /// The entry in the list of choices.
-    pub(super) display: String,
-    pub(super) replacement: String,
-}
-
 /// The maximum width of a description, in columns.
 const DESCRIPTION_WIDTH: usize = 48;
 
 /// Returns the offset of the line's last word, and the possible replacements for that word. Letter case is ignored. A
 /// complete word is followed by a space, so that the next one can be typed at once.
-pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
+pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Pair>) {
     let last_space = line.rfind(|character: char| character.is_ascii_whitespace());
     let start = last_space.map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
-    let mut found: Vec<Suggestion> = match completion {
+    let mut found: Vec<Pair> = match completion {
         Completion::Words(words) => {
             words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_suggestion).collect()
         }
@@ -74,7 +69,7 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
             if paths.iter().any(|path| path.starts_with(typed)) {
                 paths.retain(|path| path.starts_with(typed));
             }
-            paths.into_iter().map(|path| Suggestion { display: path.clone(), replacement: path }).collect()
+            paths.into_iter().map(|path| Pair { display: path.clone(), replacement: path }).collect()
         }
     };
     // Key handles and user IDs sort as numbers.
@@ -85,12 +80,12 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
     (start, found)
 }
 
-fn to_suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
+fn to_suggestion(Candidate { word, description }: &Candidate) -> Pair {
     let display = match description.as_str() {
         "" => format!("{word} "),
         description => format!("{word} ({})", truncate(&shown(description), DESCRIPTION_WIDTH)),
     };
-    Suggestion { display, replacement: format!("{word} ") }
+    Pair { display, replacement: format!("{word} ") }
 }
 
 fn has_prefix(word: &str, prefix: &str) -> bool {
@@ -103,22 +98,18 @@ fn has_prefix(word: &str, prefix: &str) -> bool {
 fn complete_path(typed: &str) -> Vec<String> {
     let (directory, typed_name) = typed.split_at(typed.rfind('/').map_or(0, |at| at.saturating_add(1)));
     let parent = if directory.is_empty() { Path::new(".") } else { Path::new(directory) };
-    let entries = fs::read_dir(parent).into_iter().flatten().flatten();
-    let entries = entries.filter_map(|entry| {
-        let name = entry.file_name().into_string().ok()?;
-        let is_directory = entry.path().is_dir();
-        Some((name, is_directory))
-    });
-    let matches = |(name, _): &(String, bool)| {
-        has_prefix(name, typed_name)
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
+        if let Ok(name) = entry.file_name().into_string()
+            && has_prefix(&name, typed_name)
             && (typed_name.starts_with('.') || !name.starts_with('.'))
             && !name.contains(|character: char| character.is_whitespace() || character.is_control())
-    };
-    let suffix = |is_directory| if is_directory { '/' } else { ' ' };
-    entries
-        .filter(matches)
-        .map(|(name, is_directory)| format!("{directory}{name}{}", suffix(is_directory)))
-        .collect()
+        {
+            let suffix = if entry.path().is_dir() { '/' } else { ' ' };
+            paths.push(format!("{directory}{name}{suffix}"));
+        }
+    }
+    paths
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Chooses and opens the console for a program's input and output.
 
-use std::io::{self, IsTerminal, Read, Write};
+use std::io::{self, IsTerminal, LineWriter, Read, Write};
 use std::path::Path;
 
 use clap::ValueEnum;
@@ -8,9 +8,8 @@ use client::interrupt::Interrupt;
 
 use super::script::{EchoedBy, Format, Origin, Script, Source, open_file, stdin_echo};
 use super::signals::SignalWatch;
-use super::stream::standard_output;
 use super::terminal::{Terminal, TerminalMode};
-use super::{Console, Language, Redact, Verbosity};
+use super::{Console, Language, Redact, Stream, Verbosity};
 
 /// The source of command lines.
 pub(crate) enum Lines {
@@ -137,7 +136,6 @@ fn on_standard_output(
     format: Format,
     interrupt: &Interrupt,
 ) -> io::Result<Box<dyn Console>> {
-    Ok(Box::new(
-        script.with_output(standard_output(), format).with_signals(SignalWatch::start(interrupt.clone())?),
-    ))
+    let script = script.with_output(LineWriter::new(Stream::Output), format);
+    Ok(Box::new(script.with_signals(SignalWatch::start(interrupt.clone())?)))
 }

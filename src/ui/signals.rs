@@ -4,6 +4,7 @@
 //! This module also has the one way in which any signal handler ends the program, [`exit_by_signal`].
 
 use std::io::PipeReader;
+use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::time::{Duration, Instant};
@@ -101,9 +102,8 @@ impl SignalWatch {
     }
 }
 
-/// Returns whether standard input becomes readable or closed within `timeout`.
-pub(super) fn has_input(timeout: Duration) -> bool {
-    let input = io::stdin();
+/// Returns whether `input` becomes readable or closed within `timeout`.
+pub(super) fn has_input(input: impl AsFd, timeout: Duration) -> bool {
     let timeout = Timespec::try_from(timeout).ok();
     retry_on_intr(|| poll(&mut [PollFd::new(&input, PollFlags::IN)], timeout.as_ref()))
         .is_ok_and(|ready| ready > 0)

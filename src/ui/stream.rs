@@ -5,7 +5,7 @@
 //! If a write to standard output fails, other than on a closed pipe, the failure is recorded here. The program then
 //! [exits](super::exit) with an error, even if the code that wrote has ignored the failure.
 
-use std::io::{self, IsTerminal, LineWriter, Write};
+use std::io::{self, IsTerminal, Write};
 use std::process;
 use std::sync::OnceLock;
 
@@ -19,11 +19,6 @@ static LOSS: OnceLock<String> = OnceLock::new();
 pub(crate) enum Stream {
     Output,
     Error,
-}
-
-/// Returns standard output, buffered by line. A closed pipe is an error, which the caller may ignore.
-pub(crate) fn standard_output() -> LineWriter<Stream> {
-    LineWriter::new(Stream::Output)
 }
 
 /// Writes to standard output. A reader that closes the pipe, such as `head`, has all it wants, so that is not an error.

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{io, mem, thread};
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::{Errno, retry_on_intr};
 use rustix::process::{Signal, getpgrp, kill_current_process_group};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcgetpgrp, tcgetwinsize, tcsetattr};
@@ -21,9 +21,10 @@ use zeroize::Zeroizing;
 
 use super::brackets::{self, PasteFilter};
 use super::signal_listener::handle_pending_signals;
+use super::signals::has_input;
 use super::tty_modes::TtyPhase;
 use super::{Screen, no_echo};
-use files::Decoder;
+use files::{Decoder, write_blocking};
 
 /// The terminal, held from the first call of [`enter`](Self::enter) to the end of the program.
 ///
@@ -122,22 +123,23 @@ impl Tty {
 
     /// Returns whether the end of a marked paste is still to be read.
     pub(super) fn is_in_paste(&self) -> bool {
-        self.filter().is_open()
+        self.filter().is_open
     }
 
     /// Returns whether the terminal has marked any paste.
     pub(super) fn has_marked_a_paste(&self) -> bool {
-        self.filter().has_opened()
+        self.filter().has_opened
     }
 
     /// Returns how many bytes have been read since the last marked paste.
     pub(super) fn unmarked_bytes(&self) -> usize {
-        self.filter().unmarked()
+        self.filter().unmarked
     }
 
     /// Counts no more than the last `count` bytes as read since the last marked paste.
     pub(super) fn limit_unmarked_bytes(&self, count: usize) {
-        self.filter().limit_unmarked(count);
+        let mut filter = self.filter();
+        filter.unmarked = filter.unmarked.min(count);
     }
 
     pub(super) fn phase(&self) -> TtyPhase {
@@ -212,7 +214,7 @@ impl Tty {
 
     /// Stops expecting the end of a marked paste.
     pub(super) fn end_paste(&self) {
-        self.filter().close();
+        self.filter().is_open = false;
     }
 
     /// Returns whether [`interrupt`](Self::interrupt) has been called, and resets the flag.
@@ -244,7 +246,10 @@ impl Tty {
                     return true;
                 }
                 Err(Errno::INTR) => {}
-                Err(Errno::AGAIN) => self.wait_for(&self.input, PollFlags::IN),
+                Err(Errno::AGAIN) => {
+                    // Any error recurs in the next read.
+                    let _ = poll(&mut [PollFd::new(&self.input, PollFlags::IN)], None);
+                }
                 Err(_) => return false,
             }
         }
@@ -252,9 +257,7 @@ impl Tty {
 
     /// Returns whether input arrives within `timeout`.
     pub(super) fn has_input(&self, timeout: Duration) -> bool {
-        let timeout = Timespec::try_from(timeout).ok();
-        let mut input = [PollFd::new(&self.input, PollFlags::IN)];
-        retry_on_intr(|| poll(&mut input, timeout.as_ref())).is_ok_and(|ready| ready > 0)
+        has_input(&self.input, timeout)
     }
 
     /// Returns how many bytes can be read at once.
@@ -266,12 +269,9 @@ impl Tty {
     pub(super) fn write(&self, text: &str) {
         let mut rest = text.as_bytes();
         while !rest.is_empty() && !self.is_lost() {
-            match rustix::io::write(&self.output, rest) {
+            // O_NONBLOCK belongs to the open file description, so any process that shares the terminal may have set it.
+            match write_blocking(self.output.as_fd(), rest) {
                 Ok(count) => rest = rest.get(count..).unwrap_or_default(),
-                Err(Errno::INTR) => {}
-                // O_NONBLOCK belongs to the open file description, so any process that shares the terminal may have set
-                // it.
-                Err(Errno::AGAIN) => self.wait_for(&self.output, PollFlags::OUT),
                 Err(_) => self.lost.store(true, Ordering::SeqCst),
             }
         }
@@ -297,11 +297,6 @@ impl Tty {
     /// Returns the terminal's input descriptor, which stays valid while descriptor 0 is redirected.
     pub(super) fn input(&self) -> BorrowedFd<'_> {
         self.input.as_fd()
-    }
-
-    fn wait_for(&self, fd: &OwnedFd, flags: PollFlags) {
-        // Any error recurs in the next read or write.
-        let _ = poll(&mut [PollFd::new(fd, flags)], None);
     }
 
     /// Sets the modes with `Now` rather than `Flush`, which would discard type-ahead.

@@ -1,6 +1,6 @@
 //! Splits a script's input into lines.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{fs, mem};
@@ -100,7 +100,7 @@ impl<R: Read, W: Write> Script<R, W> {
         self.pushed_back.is_none()
             && self.input.buffer().is_empty()
             && match &self.origin {
-                Some(Origin::StandardInput) => !has_input(Duration::ZERO),
+                Some(Origin::StandardInput) => !has_input(io::stdin(), Duration::ZERO),
                 Some(Origin::Named(name)) => fs::metadata(name).is_ok_and(|source| !source.is_file()),
                 None => false,
             }

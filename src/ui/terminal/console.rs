@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal};
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::directives::{reply_for, with_directive_completion};
+use super::directives::reply_for;
 use super::paste::without_prompt;
 use super::typed_line::Echo;
 use super::{Terminal, hints, make_safe_for_expect};
@@ -169,9 +169,7 @@ impl Terminal {
             && self.directive_summary.replace(support.summary.clone()).is_none()
             && let Some(editor) = &mut self.editor
         {
-            editor.extend_completion(|commands| {
-                with_directive_completion(commands, Rc::clone(&support.complete))
-            });
+            editor.complete_directives_with(Rc::clone(&support.complete));
         }
     }
 

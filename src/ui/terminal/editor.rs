@@ -25,6 +25,7 @@ use signal_hook::consts::SIGINT;
 use unicode_width::UnicodeWidthChar;
 
 use super::ERASE_TO_END_OF_SCREEN;
+use super::directives::with_directive_completion;
 use super::helper::{EditorHelper, LabelEraser, LabelRevealer, YankGuard};
 use super::history::{HistoryFile, MAX_ENTRIES};
 use super::paste::PromptEraser;
@@ -73,9 +74,9 @@ impl LineEditor {
         &self.language
     }
 
-    /// Replaces the completion function that Tab calls. `extend` gets the current function, and returns the new one.
-    pub(super) fn extend_completion(&mut self, extend: impl FnOnce(Complete) -> Complete) {
-        self.language.complete = extend(Rc::clone(&self.language.complete));
+    /// Makes Tab complete directives, too.
+    pub(super) fn complete_directives_with(&mut self, directives: Complete) {
+        self.language.complete = with_directive_completion(Rc::clone(&self.language.complete), directives);
         self.renew();
     }
 
@@ -146,7 +147,9 @@ impl LineEditor {
     ) -> io::Result<(Input<String>, VecDeque<u8>)> {
         self.open_history();
         let pump = Pump::start(tty, keys)?;
-        self.with_helper(|helper| helper.begin(pump.receiver(), prompt, &typed.begun, tty, label))?;
+        if let Some(helper) = self.rustyline.helper_mut() {
+            helper.begin(pump.receiver(), prompt, &typed.begun, tty, label)?;
+        }
 
         // These handlers erase the label before Tab lists its choices, reveal the label at an editing key, and erase a
         // prompt that is pasted together with a command.
@@ -163,7 +166,9 @@ impl LineEditor {
 
         // The helper puts the pump's socket on descriptor 0 just before rustyline's first read. If rustyline has
         // returned before that, the redirection is still pending.
-        self.with_helper(EditorHelper::cancel_redirect)?;
+        if let Some(helper) = self.rustyline.helper_mut() {
+            helper.cancel_redirect();
+        }
         // rustyline has tried to restore the terminal's modes on descriptor 0, but that was the pump's socket. So put
         // the terminal back on descriptor 0, and set its modes here.
         dup2_stdin(tty.input())?;
@@ -185,10 +190,6 @@ impl LineEditor {
         }
         self.secrets = self.take_secrets_and_reset();
         Ok((input, unread))
-    }
-
-    fn with_helper(&mut self, change: impl FnOnce(&mut EditorHelper) -> io::Result<()>) -> io::Result<()> {
-        self.rustyline.helper_mut().map_or(Ok(()), change)
     }
 
     /// Returns where the finished line ends: the number of rows above the cursor, and the column.

@@ -26,7 +26,7 @@ use super::paste::without_prompt;
 use super::secrets::Secrets;
 use super::state_label::{StateLabel, dim, has_colours};
 use crate::ui::Language;
-use crate::ui::complete::{Suggestion, complete_last_word};
+use crate::ui::complete::complete_last_word;
 use crate::ui::fold::truncate;
 use crate::ui::redaction::redact_continued;
 use crate::ui::tty::Tty;
@@ -60,15 +60,13 @@ struct LinePosition {
 
 impl EditorHelper {
     pub(super) fn new(language: Language) -> Self {
-        let secrets = RefCell::default();
-        let redirect = RefCell::default();
         Self {
             language,
             begun: Zeroizing::default(),
-            secrets,
+            secrets: RefCell::default(),
             public_line: RefCell::default(),
             has_seen_secret: Arc::default(),
-            redirect,
+            redirect: RefCell::default(),
             position: None,
             widths: Cell::default(),
             search_width: Cell::default(),
@@ -94,9 +92,8 @@ impl EditorHelper {
     }
 
     /// Cancels the pending redirection, in case the editor has returned before reading anything.
-    pub(super) fn cancel_redirect(&mut self) -> io::Result<()> {
+    pub(super) fn cancel_redirect(&mut self) {
         self.redirect.take();
-        Ok(())
     }
 
     /// Takes the secrets of the line that was edited.
@@ -196,9 +193,7 @@ impl Completer for EditorHelper {
 
     fn complete(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
         let line = line.get(..pos).unwrap_or_default();
-        let (start, found) = complete_last_word(line, (self.language.complete)(line));
-        let pair = |Suggestion { display, replacement }| Pair { display, replacement };
-        Ok((start, found.into_iter().map(pair).collect()))
+        Ok(complete_last_word(line, (self.language.complete)(line)))
     }
 }
 
@@ -239,12 +234,8 @@ impl EditorHelper {
 
     /// Returns the label, the column after the line, and the width of the screen.
     fn layout(&self, line: &str) -> Option<(&StateLabel, usize, usize)> {
-        let LinePosition { tty, label, .. } = self.position.as_ref()?;
-        Some((label, self.end_of(line)?, tty.screen().columns))
-    }
-
-    fn end_of(&self, line: &str) -> Option<usize> {
-        Some(self.position.as_ref()?.prompt.width().saturating_add(line.width()))
+        let LinePosition { tty, prompt, label } = self.position.as_ref()?;
+        Some((label, prompt.width().saturating_add(line.width()), tty.screen().columns))
     }
 }
 
@@ -339,13 +330,7 @@ impl YankGuard {
 }
 
 impl ConditionalEventHandler for YankGuard {
-    fn handle(
-        &self,
-        _event: &Event,
-        _times: RepeatCount,
-        _forward: bool,
-        _line: &EventContext<'_>,
-    ) -> Option<Cmd> {
+    fn handle(&self, _: &Event, _: RepeatCount, _: bool, _: &EventContext<'_>) -> Option<Cmd> {
         self.has_seen_secret.load(Ordering::SeqCst).then_some(Cmd::Noop)
     }
 }
