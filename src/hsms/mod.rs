@@ -113,12 +113,6 @@ impl Clusters {
         }
     }
 
-    /// Returns the development cluster, unless the HSMs are those of a configuration.
-    #[must_use]
-    pub(crate) fn dev(&self) -> Option<&DevCluster> {
-        self.dev.as_ref()
-    }
-
     /// Returns the number of HSMs in the clone, if there is one.
     #[must_use]
     pub(crate) fn clone_size(&self) -> Option<usize> {
@@ -128,7 +122,7 @@ impl Clusters {
     /// Stops the HSMs of this program as [`DevCluster::stop_after_others`] does.
     pub(crate) fn stop(mut self, gives_up: impl Fn() -> bool) {
         if let Some(dev) = self.dev.take() {
-            dev.stop_after_others(crate::ui::report, gives_up);
+            dev.stop_after_others(gives_up);
         }
     }
 

@@ -87,10 +87,13 @@ impl Runner {
     ///
     /// If one of these steps fails.
     pub fn start(plan: ClusterPlan, preparation: &Preparation) -> Result<Self, RunnerError> {
-        Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation)
+        Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation, None)
     }
 
     /// Starts a cluster as [`start`](Self::start) does, with a setup that has already been read.
+    ///
+    /// If `net` is given, the HSMs of a temporary cluster and then those of its clone listen on the addresses that
+    /// follow `net`. For example, with 10.0.2.8 the first HSM is at 10.0.2.9.
     ///
     /// # Errors
     ///
@@ -99,17 +102,7 @@ impl Runner {
         plan: ClusterPlan,
         setup: Option<&Setup>,
         preparation: &Preparation,
-    ) -> Result<Self, RunnerError> {
-        Self::start_at(None, plan, setup, preparation)
-    }
-
-    /// Works like [`start_with`](Self::start_with). If `net` is given, the HSMs of a temporary cluster and then those
-    /// of its clone listen on the addresses that follow `net`. For example, with 10.0.2.8 the first HSM is at 10.0.2.9.
-    pub(crate) fn start_at(
         net: Option<Ipv4Addr>,
-        plan: ClusterPlan,
-        setup: Option<&Setup>,
-        preparation: &Preparation,
     ) -> Result<Self, RunnerError> {
         let plan = match setup {
             Some(setup) if plan.nodes.is_none() => plan.as_stated_in(setup.text()),
@@ -151,7 +144,7 @@ impl Runner {
             Storage::Kept(_) | Storage::ForPrograms(_) => Origins::default(),
         };
         let mut runner = Self::new(Clusters::start(plan, net)?, origins);
-        runner.environment.sets_e2e = runner.clusters.dev().is_some_and(|dev| dev.config.sets_e2e());
+        runner.environment.sets_e2e = runner.clusters.dev.as_ref().is_some_and(|dev| dev.config.sets_e2e());
         // Only a cluster for child processes replicates. `--dev-dir` may have joined such a cluster.
         runner.environment.is_replication_off = runner.clusters.kind.lifetime != Lifetime::Exec;
         Ok(runner)

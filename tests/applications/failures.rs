@@ -3,7 +3,7 @@
 use std::fs;
 
 use client::cluster::Dial;
-use cloudhsm::internal::runner::DevCluster;
+use cloudhsm::internal::runner::{ClusterPlan, DevCluster};
 use serde_json::{Value, json};
 use testutils::needs;
 use testutils::process::{kmu, run, utf8};
@@ -141,7 +141,7 @@ fn applications_follow_a_keys_sharing_and_quorum() {
 fn a_key_is_created_once_whichever_response_is_lost() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("cluster");
-    let dev = DevCluster::start(Some(2), Some(&dir)).unwrap();
+    let dev = DevCluster::start_kept(ClusterPlan::default().kind, Some(2), &dir).unwrap();
     let port = |dial: &Dial| match &dial.address {
         Address::Socket(socket) => socket.port(),
         Address::Named(_, port) => *port,

@@ -97,29 +97,14 @@ pub(crate) const DEFAULT_NODES: u32 = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl DevCluster {
-    /// Starts a cluster of `nodes` HSMs, 3 by default. With a `directory`, the cluster is created there if that is
-    /// missing or empty, and joined if another program runs it. Without one, the cluster ends with this program.
+    /// Starts the cluster in a directory that outlives this program, or joins it if another program runs it. If the
+    /// directory is missing or empty, a cluster of `nodes` HSMs, 3 by default, is created there. If `kind` chooses a
+    /// type, an existing cluster must have that type.
     ///
     /// # Errors
     ///
     /// If the cluster cannot be created, started or joined.
-    pub fn start(nodes: Option<u32>, directory: Option<&Path>) -> Result<Self, DevError> {
-        let kind = TypeArguments::default();
-        if let Some(directory) = directory {
-            return Self::start_kept(kind, nodes, directory);
-        }
-        // The directory is removed at once. The HSMs keep their files open, and nothing is left behind if the program
-        // is killed.
-        Self::start_throwaway(kind, nodes, None, &temporary_directory()?.path().join("cluster"))
-    }
-
-    /// Starts or joins the cluster in a directory that outlives this program. If `kind` chooses a type, an existing
-    /// cluster must have that type.
-    pub(crate) fn start_kept(
-        kind: TypeArguments,
-        nodes: Option<u32>,
-        directory: &Path,
-    ) -> Result<Self, DevError> {
+    pub fn start_kept(kind: TypeArguments, nodes: Option<u32>, directory: &Path) -> Result<Self, DevError> {
         let wanted = kind.chosen()?;
         let dev = Self::share(directory, nodes, wanted)?;
         let found = dev.cluster_type;
@@ -248,8 +233,8 @@ impl DevCluster {
     }
 
     /// Waits until no other program uses the HSMs, or until `gives_up` returns true, and then [stops](Self::stop) them.
-    /// `report` tells the operator about the wait.
-    pub fn stop_after_others(self, report: impl Fn(&str), gives_up: impl Fn() -> bool) {
+    /// The operator is told about the wait.
+    pub fn stop_after_others(self, gives_up: impl Fn() -> bool) {
         let Role::Host(_, Some(directory)) = &self.role else { return self.stop() };
         let mut is_reported = false;
         loop {
@@ -261,7 +246,7 @@ impl DevCluster {
             }
             drop(guard);
             if !is_reported {
-                report(&format!(
+                crate::ui::report(&format!(
                     "Another program uses the HSMs of {}, which run in this one.\n\
                      This one ends after it; Ctrl-C ends it now.",
                     directory.display()

@@ -31,8 +31,6 @@ use hsmd::storage::directory::{
 };
 use protocol::message::{CLIENT_PORT, PORT};
 
-use report::Server;
-
 use crate::ui::{self, REHEARSAL, plural::counted};
 pub(crate) use report::{Report, report_files};
 
@@ -192,8 +190,7 @@ impl Rehearsal {
         // The copies do not replicate, but the originals will, whether or not the script runs.
         let before = self.settled(|copy| copy.before.clone());
         let after = self.settled(|copy| now(copy).unwrap_or_else(|| copy.before.clone()));
-        let servers = before.into_iter().zip(after).map(|(before, after)| Server { before, after });
-        Report::new(&Vec::from_iter(servers), files)
+        Report::new(&before, &after, files)
     }
 
     /// Returns the `state` of each copy as it will be when replication has nothing left to do.

@@ -19,12 +19,6 @@ use hsm::changes::{Action, Change, Subject};
 /// The number of lines in the text for each kind of change that can be undone. The JSON has all changes.
 const MAX_LINES: usize = 12;
 
-/// One server without and with the script, each when replication has nothing left to do.
-pub(super) struct Server {
-    pub(super) before: Hsm,
-    pub(super) after: Hsm,
-}
-
 pub(crate) struct Report {
     /// Each change, with the servers on which it was made.
     changes: BTreeMap<Change, Vec<usize>>,
@@ -35,11 +29,11 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// Compares the two states of each server.
-    pub(super) fn new(servers: &[Server], mut files: Vec<PathBuf>) -> Self {
+    /// Compares the states of each server without and with the script, each when replication has nothing left to do.
+    pub(super) fn new(before: &[Hsm], after: &[Hsm], mut files: Vec<PathBuf>) -> Self {
         files.sort();
         let mut changes = BTreeMap::<_, Vec<_>>::new();
-        for (number, Server { before, after }) in servers.iter().enumerate() {
+        for (number, (before, after)) in before.iter().zip(after).enumerate() {
             for change in after.changes_since(before) {
                 changes.entry(change).or_default().push(number);
             }
@@ -47,11 +41,10 @@ impl Report {
         let is_behind = |one: &Hsm, other: &Hsm| {
             !one.keys_behind(other).is_empty() || one.is_behind_in_certificates(other)
         };
-        let would_differ =
-            servers.array_windows().any(|[Server { after: one, .. }, Server { after: other, .. }]| {
-                !one.differing_accounts(other).is_empty() || is_behind(one, other) || is_behind(other, one)
-            });
-        Self { changes, server_count: servers.len(), would_differ, files }
+        let would_differ = after.array_windows().any(|[one, other]| {
+            !one.differing_accounts(other).is_empty() || is_behind(one, other) || is_behind(other, one)
+        });
+        Self { changes, server_count: after.len(), would_differ, files }
     }
 
     /// Returns the report for standard error.

@@ -24,7 +24,7 @@ const LOGIN_FOR_SCRIPTS: &str = "Log in with: loginHSM CO admin -hpswd  (see hel
 /// banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Runner, ProgramError> {
     let runner = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
-    if let Some(dev) = runner.clusters.dev() {
+    if let Some(dev) = &runner.clusters.dev {
         ui::report(&banner(dev, &runner, arguments));
     }
     Ok(runner)
@@ -38,13 +38,12 @@ fn banner(dev: &DevCluster, runner: &Runner, arguments: &Arguments) -> String {
         Some(directory) => format!("kept in {}", directory.display()),
         None => "gone when this program ends".to_owned(),
     };
-    let clone = runner.clusters.clone_size().map(|count| {
+    let clone = runner.clusters.clone_size().map_or_default(|count| {
         format!(
             "Its clone has {}, from server {size} on, and is gone when this program ends.\n",
             counted(count, "HSM")
         )
     });
-    let clone = clone.unwrap_or_default();
 
     let mode = arguments.terminal.terminal.or_else(|| TerminalMode::from_env().ok());
     let login = first_steps(runner, arguments, mode);

@@ -99,10 +99,9 @@ impl HsmArguments {
         let mut rehearsal = self.rehearsal.start(&mut configs)?;
         let source = match ConfigFiles::load(&configs, None)? {
             Some(files) => {
-                rehearsal
-                    .as_mut()
-                    .map(|it| it.begin_with(&files.runner().clusters.dials, &[]))
-                    .transpose()?;
+                if let Some(rehearsal) = &mut rehearsal {
+                    rehearsal.begin_with(&files.runner().clusters.dials, &[])?;
+                }
                 Source::Configured(files)
             }
             None => {
@@ -218,7 +217,7 @@ impl Hsms {
                 Source::Development(plan, setup) => {
                     let plan = plan.clone().as_stated_in(&file.saved.text);
                     plan.nodes.ok_or(FindingKind::NoCluster)?;
-                    Runner::start_with(plan, setup.as_ref(), &Preparation::default())
+                    Runner::start_with(plan, setup.as_ref(), &Preparation::default(), None)
                         .map_err(Finding::unusable)?
                 }
             };

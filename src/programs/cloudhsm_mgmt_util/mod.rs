@@ -94,10 +94,9 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
         // Without a configuration file, `--dev` or `--dev-dir` has asked for a test cluster.
         None => dev::start(arguments)?,
     };
-    rehearsal
-        .as_mut()
-        .map(|rehearsal| rehearsal.begin_with(&runner.clusters.dials, arguments.dev.faults()))
-        .transpose()?;
+    if let Some(rehearsal) = &mut rehearsal {
+        rehearsal.begin_with(&runner.clusters.dials, arguments.dev.faults())?;
+    }
 
     let session_arguments = arguments.session_arguments();
     let program = Program {

@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::{future, io, thread};
 
+use futures_util::future::join_all;
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
@@ -25,18 +26,25 @@ use super::{detach, drift};
 /// module's path.
 const LOG_TARGET: &str = "hsmd::daemon";
 
-/// The options of `hsmd run`.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Options {
-    /// The address for a single HSM, overriding its settings.
-    pub(super) listen: Option<SocketAddr>,
-    /// The address of the metrics endpoint, if any.
-    pub(super) metrics: Option<SocketAddr>,
-    /// The faults to inject.
-    pub(super) faults: Vec<FaultSpec>,
-    /// Whether key replication is turned off.
-    pub(super) no_replication: bool,
+// No doc comment: clap would make it the description of the command.
+#[derive(clap::Args)]
+pub(super) struct RunArguments {
+    /// Cluster directory, or the data directory of one HSM
+    pub(super) dir: PathBuf,
+    /// Listen on this address instead of the one in hsmd.json (single HSM only)
+    #[arg(long)]
+    listen: Option<SocketAddr>,
+    /// Serve /metrics and /health over plain HTTP, on 127.0.0.1:9225 if no address is given
+    #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:9225")]
+    metrics: Option<SocketAddr>,
+    /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
+    #[arg(long = "fault", value_name = "FAULT")]
+    faults: Vec<FaultSpec>,
+    /// Do not fetch keys from other members; members without this option still fetch keys from these HSMs
+    #[arg(long)]
+    no_replication: bool,
     /// Whether `hsmd start` has started this process, and waits for its report.
+    #[arg(skip)]
     pub(super) is_detached: bool,
 }
 
@@ -72,7 +80,8 @@ pub(super) enum DaemonError {
 /// # Errors
 ///
 /// Fails if the directory, an address or one of the HSMs cannot be used. No HSM is then left running.
-pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError> {
+pub(super) async fn run(options: &RunArguments) -> Result<(), DaemonError> {
+    let dir = &options.dir;
     let directories = directory::hsm_directories(dir)?;
     if options.listen.is_some() && directories.len() > 1 {
         return Err(DaemonError::OneHsmOnly(dir.to_owned(), directories.len()));
@@ -88,7 +97,7 @@ pub(super) async fn run(dir: &Path, options: Options) -> Result<(), DaemonError>
     let store_watch = if options.is_detached { Some(StoreWatch::open(dir)?) } else { None };
     let metrics = listen_for_metrics(options.metrics).await?;
     let daemon = Daemon::new(dir, directories.len());
-    let running = start_all(&directories, &options, max_connections, &daemon).await?;
+    let running = start_all(&directories, options, max_connections, &daemon).await?;
     if !options.no_replication {
         running.iter().for_each(RunningHsm::start_replication);
     }
@@ -147,7 +156,7 @@ async fn listen_for_metrics(address: Option<SocketAddr>) -> Result<Option<Metric
 /// Starts the HSMs, and injects the faults of `--fault`. If anything fails, stops the HSMs that have already started.
 async fn start_all(
     directories: &[PathBuf],
-    options: &Options,
+    options: &RunArguments,
     max_connections: Option<u32>,
     daemon: &Daemon,
 ) -> Result<Vec<RunningHsm>, DaemonError> {
@@ -217,9 +226,6 @@ fn start_monitoring(metrics: Option<MetricsServer>, running: &[RunningHsm], stop
 }
 
 async fn stop_all(running: Vec<RunningHsm>) {
-    let stopping: Vec<_> = running.into_iter().map(|hsm| tokio::spawn(hsm.stop())).collect();
-    for stopped in stopping {
-        // The task fails only if it has panicked, which the panic hook has already reported.
-        let _ = stopped.await;
-    }
+    // A task fails only if it has panicked, which the panic hook has already reported.
+    join_all(running.into_iter().map(|hsm| tokio::spawn(hsm.stop()))).await;
 }

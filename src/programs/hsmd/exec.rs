@@ -1,6 +1,7 @@
 //! `hsmd exec`: runs a program, such as a test suite, against a test cluster.
 
 use std::env::consts::DLL_SUFFIX;
+use std::ffi::OsStr;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::symlink;
 use std::path::{self, Path, PathBuf};
@@ -24,6 +25,7 @@ use files::layout::CLUSTER_VARIABLE;
 use files::rehearsal::{installed, mark_descendants, undo};
 use hsmd::faults::FaultSpec;
 use hsmd::storage::directory::{CA, CONFIG, PKCS11_CONFIG};
+use protocol::Secret;
 
 use super::child::Supervisor;
 use super::rejections::{ClientReport, Scope};
@@ -95,7 +97,7 @@ pub(super) fn exec(
     let violations = Arc::default();
     let plan =
         ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let runner = Runner::start_at(net, plan, setup.as_ref(), &preparation)?;
+    let runner = Runner::start_with(plan, setup.as_ref(), &preparation, net)?;
     warn_if_exposed(&runner);
 
     let mut child = Command::new(program);
@@ -107,14 +109,8 @@ pub(super) fn exec(
         fs::write(cluster_directory.join(ACTIVATED_BY_SETUP), "")?;
     }
     child.args(arguments).envs(environment.clone());
-    match setup {
-        Some(_) => child.env("CLOUDHSM_ROLE", "crypto-user"),
-        None => child.env_remove("CLOUDHSM_ROLE"),
-    };
-    match runner.pin() {
-        Some(pin) => child.env("CLOUDHSM_PIN", pin.expose()),
-        None => child.env_remove("CLOUDHSM_PIN"),
-    };
+    set_or_remove(&mut child, "CLOUDHSM_ROLE", setup.map(|_| "crypto-user"));
+    set_or_remove(&mut child, "CLOUDHSM_PIN", runner.pin().as_ref().map(Secret::expose));
     name_libraries(&mut child, cluster_directory)?;
 
     let exit_code = run_program(&mut supervisor, program, &mut child);
@@ -187,11 +183,16 @@ fn exit_with(code: Result<i32, HsmdError>) -> Result<(), HsmdError> {
 fn name_libraries(child: &mut Command, temporary: &Path) -> io::Result<()> {
     child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
     child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
-    match openssl_directory(temporary)? {
-        Some(modules) => child.env("CLOUDHSM_OPENSSL_DIR", modules),
-        None => child.env_remove("CLOUDHSM_OPENSSL_DIR"),
-    };
+    set_or_remove(child, "CLOUDHSM_OPENSSL_DIR", openssl_directory(temporary)?);
     Ok(())
+}
+
+/// Sets a variable for a child. Without a value, the child does not inherit the variable either.
+fn set_or_remove(child: &mut Command, name: impl AsRef<OsStr>, value: Option<impl AsRef<OsStr>>) {
+    match value {
+        Some(value) => child.env(name, value),
+        None => child.env_remove(name),
+    };
 }
 
 /// Runs `command`, whose program has this name, and returns its exit code.
@@ -224,10 +225,7 @@ fn through_shell(script: &Path, original: &Command) -> Command {
     let mut shell = Command::new("/bin/sh");
     shell.arg("--").arg(script).args(original.get_args());
     for (name, value) in original.get_envs() {
-        match value {
-            Some(value) => shell.env(name, value),
-            None => shell.env_remove(name),
-        };
+        set_or_remove(&mut shell, name, value);
     }
     shell
 }

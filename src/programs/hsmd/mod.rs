@@ -40,9 +40,8 @@ use std::{env, fs};
 
 use clap::error::{ContextKind, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use daemon::{DaemonError, Options};
+use daemon::{DaemonError, RunArguments};
 use hsm::Unlock;
-use hsmd::faults::FaultSpec;
 use hsmd::provisioning::init::{self};
 use hsmd::provisioning::zeroize::ZeroizeTarget;
 use hsmd::provisioning::{placement, unlock};
@@ -117,24 +116,7 @@ enum Command {
         dir: PathBuf,
     },
     /// Run all HSMs of a cluster, or a single HSM, in the foreground, until SIGTERM, SIGINT or `stop`
-    Run {
-        /// Cluster directory, or the data directory of one HSM
-        dir: PathBuf,
-        /// Listen on this address instead of the one in hsmd.json (single HSM only)
-        #[arg(long)]
-        listen: Option<SocketAddr>,
-        /// Serve /metrics and /health over plain HTTP, on 127.0.0.1:9225 if no address is given
-        #[arg(long, value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:9225")]
-        metrics: Option<SocketAddr>,
-        /// Inject a fault, such as 'server 1 dies after 2'; can be repeated
-        #[arg(long = "fault", value_name = "FAULT")]
-        faults: Vec<FaultSpec>,
-        /// Do not fetch keys from other members; members without this option still fetch keys from these HSMs
-        #[arg(long)]
-        no_replication: bool,
-        #[arg(skip)]
-        is_detached: bool,
-    },
+    Run(RunArguments),
     /// Wait until `hsmd run` or `hsmd service` accepts connections
     Wait {
         /// Directory that was passed to `hsmd run` or `hsmd service`
@@ -209,7 +191,7 @@ pub(super) fn main(explanation: Option<&str>) -> ExitCode {
     // `exec` logs only warnings and errors, so that the output is mostly that of its child process.
     let is_quiet = matches!(arguments.command, Some(Command::Exec(_)));
     // A child of `hsmd start` repeats its warnings and its error on standard output, which `hsmd start` shows.
-    let is_detached = matches!(arguments.command, Some(Command::Run { is_detached: true, .. }));
+    let is_detached = matches!(&arguments.command, Some(Command::Run(run)) if run.is_detached);
     let copy = is_detached.then_some(Stream::Output);
     log::start(format, if is_quiet { LevelFilter::WARN } else { LevelFilter::INFO }, copy);
 
@@ -239,8 +221,8 @@ fn parse() -> Result<Arguments, clap::Error> {
     let matches = detach::with_option(Arguments::command()).try_get_matches()?;
     let mut arguments =
         Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut Arguments::command()))?;
-    if let Some(Command::Run { is_detached, .. }) = &mut arguments.command {
-        *is_detached = detach::is_child(&matches);
+    if let Some(Command::Run(run)) = &mut arguments.command {
+        run.is_detached = detach::is_child(&matches);
     }
     Ok(arguments)
 }
@@ -254,9 +236,7 @@ fn dispatch(command: Command, format: LogFormat) -> Result<(), HsmdError> {
         Command::CheckBackup { file, key_file } => backup::check(&file, key_file.as_deref()),
         Command::Start { dir } => start::run(&dir, format),
         Command::Stop { dir } => stop::run(&dir),
-        Command::Run { dir, listen, metrics, faults, no_replication, is_detached } => {
-            run(&dir, Options { listen, metrics, faults, no_replication, is_detached })
-        }
+        Command::Run(arguments) => run(&arguments),
         Command::Wait { dir, timeout } => Ok(ready::wait(&dir, Duration::from_secs(timeout))?),
         Command::Status { dir, json } => status::run(&dir, json, format),
         Command::Service(service) => service::run(service),
@@ -314,14 +294,13 @@ fn init_single_hsm(dir: &Path, listen: SocketAddr, node_id: u32) -> Result<(), H
     next::print_start_steps("Created", dir, Users::New)
 }
 
-fn run(dir: &Path, options: Options) -> Result<(), HsmdError> {
-    let is_detached = options.is_detached;
-    if is_detached {
-        detach::detach(dir)?;
+fn run(arguments: &RunArguments) -> Result<(), HsmdError> {
+    if arguments.is_detached {
+        detach::detach(&arguments.dir)?;
     }
-    match runtime()?.block_on(daemon::run(dir, options)) {
+    match runtime()?.block_on(daemon::run(arguments)) {
         // For its detached processes, `hsmd start` gives the advice once.
-        Err(error @ DaemonError::AddressInUse(..)) if !is_detached => {
+        Err(error @ DaemonError::AddressInUse(..)) if !arguments.is_detached => {
             Err(HsmdError::Several(vec![error.into(), HsmdError::TakenAddressAdvice]))
         }
         result => Ok(result?),

@@ -72,32 +72,20 @@ fn subnet_in_zone(text: &str) -> Result<(SubnetId, AvailabilityZone), String> {
 }
 
 pub(super) fn run(service: ServiceArguments) -> Result<(), HsmdError> {
-    let ServiceArguments {
-        command,
-        dir,
-        listen,
-        credentials,
-        allow_other_users,
-        region,
-        pace,
-        port,
-        hsm_ports,
-        subnets,
-        check: only_check,
-    } = service;
-
-    if let Some(Command::Backup { dir, cluster }) = command {
+    let ServiceArguments { listen, credentials, port, .. } = service;
+    if let Some(Command::Backup { dir, cluster }) = service.command {
         return print(&format!("{}\n", back_up(&dir, cluster)?));
     }
-    if only_check {
+    if service.check {
         check(listen)?;
         return print("ok\n");
     }
 
-    let pace = Duration::from_secs(pace);
-    let subnets = subnets.into_iter().collect();
-    let account = account::Options { pace, port, ports: hsm_ports, subnets, ..account::Options::default() };
-    let local_users = if allow_other_users { LocalUsers::All } else { LocalUsers::ServiceUser };
-    let options = Options { listen, credentials, local_users, default_region: region, account };
-    Ok(runtime()?.block_on(service::run::run(&dir.unwrap_or_default(), options))?)
+    let pace = Duration::from_secs(service.pace);
+    let ports = service.hsm_ports;
+    let subnets = service.subnets.into_iter().collect();
+    let account = account::Options { pace, port, ports, subnets, ..account::Options::default() };
+    let local_users = if service.allow_other_users { LocalUsers::All } else { LocalUsers::ServiceUser };
+    let options = Options { listen, credentials, local_users, default_region: service.region, account };
+    Ok(runtime()?.block_on(service::run::run(&service.dir.unwrap_or_default(), options))?)
 }

@@ -28,7 +28,7 @@ use super::{config_argument, usage};
 use crate::configure::advice;
 use crate::runner::session_setup::NOT_STARTED;
 use crate::runner::sessions::Program;
-use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession};
+use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession, code};
 use crate::tools::Tool;
 use crate::tools::grammar::CompletionData;
 use crate::tools::kmu::{COMMANDS, Session, SingleCommand, list_commands};
@@ -179,9 +179,6 @@ Exit codes, with commands from standard input, scriptfile or singlecmd:
 /// The name in error messages.
 const PROGRAM: &str = "key_mgmt_util";
 
-const FAILED: u8 = 1;
-const USAGE_ERROR: u8 = 2;
-
 const DEFAULT_CONFIG: &str = "/opt/cloudhsm/etc/cloudhsm_client.cfg";
 
 /// Runs the program.
@@ -192,11 +189,11 @@ pub fn main() -> ExitCode {
     if let Some(artifact) = arguments.generate {
         let printed =
             print_artifact(Arguments::command(), artifact, ManualSection::Commands, &COMMANDS.at_prompt());
-        return exit(PROGRAM, printed.map(|()| 0), FAILED);
+        return exit(PROGRAM, printed.map(|()| 0), code::FAILED);
     }
     let result = run(&arguments);
     let error_code =
-        if matches!(result, Err(KeyToolError::Discovery { .. })) { NOT_STARTED } else { USAGE_ERROR };
+        if matches!(result, Err(KeyToolError::Discovery { .. })) { NOT_STARTED } else { code::WRONG };
     exit(PROGRAM, result, error_code)
 }
 
@@ -358,19 +355,16 @@ fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, K
     }
 
     let (path, config) = load_config(config)?;
-    let dials: Vec<Dial> = match &config {
+    let minimum_nodes = config.minimum_nodes();
+    let (dials, console_config) = match config {
         KeyConfig::Client(client) => {
             let runtime = Builder::new_current_thread().enable_all().build()?;
-            let members = runtime.block_on(members(client, arguments.session.limits()));
-            members.map_err(|cause| KeyToolError::Discovery { cause, seeds: client.servers() })?
+            let members = runtime.block_on(members(&client, arguments.session.limits()));
+            (members.map_err(|cause| KeyToolError::Discovery { cause, seeds: client.servers() })?, None)
         }
-        KeyConfig::Console(config) => config.servers().map(Dial::new).collect::<Result<_, _>>()?,
-    };
-
-    let minimum_nodes = config.minimum_nodes();
-    let console_config = match config {
-        KeyConfig::Client(_) => None,
-        KeyConfig::Console(config) => Some((path.clone(), config)),
+        KeyConfig::Console(config) => {
+            (config.servers().map(Dial::new).collect::<Result<_, _>>()?, Some((path.clone(), config)))
+        }
     };
     let mut runner = Runner::configured(&path, dials);
     runner.environment.sets_e2e = console_config.as_ref().is_some_and(|(_, config)| config.sets_e2e());
@@ -395,7 +389,7 @@ fn load_config(named: Option<&Path>) -> Result<(PathBuf, KeyConfig), KeyToolErro
 
 /// If this program has started the development cluster itself, reports the cluster's size and how it gets its users.
 fn announce_dev_cluster(runner: &Runner, directory: Option<&Path>) {
-    if let Some(dev) = runner.clusters.dev().filter(|dev| !dev.is_joined()) {
+    if let Some(dev) = runner.clusters.dev.as_ref().filter(|dev| !dev.is_joined()) {
         let users = match directory {
             _ if runner.pin().is_some() => "the set-up has created its users".to_owned(),
             Some(directory) => {
@@ -427,9 +421,9 @@ fn run_single(session: &mut Session<'_>, single: SingleCommand) -> u8 {
         None => NOT_STARTED,
         Some(
             Outcome::Failed | Outcome::Partial | Outcome::Without | Outcome::Different | Outcome::Unreached,
-        ) => FAILED,
+        ) => code::FAILED,
         // The command has succeeded, but its input or output has failed.
-        Some(Outcome::Done | Outcome::Quit) if session.console.status().is_lost => FAILED,
+        Some(Outcome::Done | Outcome::Quit) if session.console.status().is_lost => code::FAILED,
         Some(Outcome::Done | Outcome::Quit) => 0,
     }
 }
