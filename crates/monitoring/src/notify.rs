@@ -38,7 +38,7 @@ pub fn stopping() {
 pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
     let Some(limit) = sd_notify::watchdog_enabled().filter(|limit| !limit.is_zero()) else { return };
     // Notify twice in each period, as systemd recommends, so that a notification may be late.
-    let interval = half(limit);
+    let interval = limit / 2;
     loop {
         if !all_respond(&running()).await {
             tracing::warn!("an HSM does not answer: the service manager's watchdog is not fed");
@@ -57,10 +57,6 @@ pub async fn keep_watchdog(running: impl Fn() -> Vec<Probe>) {
 
 async fn all_respond(hsms: &[Probe]) -> bool {
     sample_all(hsms).await.iter().all(|sample| sample.status.is_some())
-}
-
-fn half(limit: Duration) -> Duration {
-    limit.checked_div(2).unwrap_or(limit)
 }
 
 fn notify(states: &[NotifyState<'_>]) {

@@ -24,26 +24,21 @@ enum ControlRequest {
 /// How long a client waits. Its request may be queued behind others that create HSMs.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The control socket of a running service.
-pub(super) struct Control;
-
-impl Control {
-    /// Serves the socket until `stop` is cancelled.
-    pub(super) fn listen(dir: &Path, account: Account, stop: CancellationToken) -> JoinHandle<()> {
-        let socket = Socket::listen(dir);
-        tokio::spawn(async move {
-            let handler = move |request| {
-                let account = account.clone();
-                async move { handle(request, &account).await }
-            };
-            match socket {
-                Ok(socket) => socket.serve(handler, stop).await,
-                // The socket could not be created, for example because its path is too long on a system other than
-                // Linux. The API works without the socket, so the service goes on.
-                Err(error) => tracing::warn!(%error, "on-demand backups are unavailable"),
-            }
-        })
-    }
+/// Serves the control socket of a running service until `stop` is cancelled.
+pub(super) fn listen(dir: &Path, account: Account, stop: CancellationToken) -> JoinHandle<()> {
+    let socket = Socket::listen(dir);
+    tokio::spawn(async move {
+        let handler = move |request| {
+            let account = account.clone();
+            async move { handle(request, &account).await }
+        };
+        match socket {
+            Ok(socket) => socket.serve(handler, stop).await,
+            // The socket could not be created, for example because its path is too long on a system other than
+            // Linux. The API works without the socket, so the service goes on.
+            Err(error) => tracing::warn!(%error, "on-demand backups are unavailable"),
+        }
+    })
 }
 
 /// Runs a request, and returns the encoded response, or `None` if it cannot be encoded.

@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use hyper::StatusCode;
+
 /// An exception of the service model, which is AWS's definition of the API. Each variant holds its message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[expect(missing_docs, reason = "named as in the service model")]
@@ -40,15 +42,15 @@ impl ApiError {
 
     /// Returns the HTTP status. The service model treats only an internal failure as a server error.
     #[must_use]
-    pub const fn status(&self) -> u16 {
+    pub const fn status(&self) -> StatusCode {
         match self {
-            Self::InternalFailure(_) => 500,
+            Self::InternalFailure(_) => StatusCode::INTERNAL_SERVER_ERROR,
             Self::AccessDenied(_)
             | Self::InvalidRequest(_)
             | Self::ResourceLimitExceeded(_)
             | Self::ResourceNotFound(_)
             | Self::Service(_)
-            | Self::Tag(_) => 400,
+            | Self::Tag(_) => StatusCode::BAD_REQUEST,
         }
     }
 

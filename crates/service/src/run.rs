@@ -5,7 +5,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use super::account::{self, Account, OpenError};
@@ -15,7 +15,7 @@ use super::api::auth::credentials::{Credentials, CredentialsError};
 use super::api::auth::{AccessPolicy, Authenticator};
 use super::api::limits::Limits;
 use super::api::listener::Listener;
-use super::control::Control;
+use super::control;
 use super::model::names::Region;
 use files::os_error_text;
 use hsmd::process;
@@ -73,7 +73,8 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     // The number of HSMs is not known in advance, so raise the limit on open files as far as possible.
     process::allow_all_files();
     // Install the handlers first, so that a signal during start-up also stops the HSMs cleanly.
-    let mut signals = Signals::listen()?;
+    let mut terminate = signal(SignalKind::terminate()).map_err(ServiceError::Signals)?;
+    let mut interrupt = signal(SignalKind::interrupt()).map_err(ServiceError::Signals)?;
 
     // Starting the HSMs takes time. Bind first, so that early clients wait instead of being refused.
     let listener = Listener::on(listen).map_err(|error| ServiceError::Listen(listen, error))?;
@@ -81,7 +82,7 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
         credentials.map_or_else(|| local_policy(local_users, listener.address), AccessPolicy::Owners);
     let account = Account::open(dir, account).await?;
     let stop = CancellationToken::new();
-    let control = Control::listen(dir, account.clone(), stop.clone());
+    let control = control::listen(dir, account.clone(), stop.clone());
     let api = ApiServer::new(account.clone(), Authenticator::new(policy, default_region), Limits::default());
 
     tracing::info!(address = %listener.address, "listening");
@@ -93,7 +94,7 @@ pub async fn run(dir: &Path, options: Options) -> Result<(), ServiceError> {
     tokio::spawn(stop.clone().run_until_cancelled_owned(watchdog));
     let serving = tokio::spawn(listener.serve(api, stop.clone()));
 
-    signals.next().await;
+    tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
     notify::stopping();
     tracing::info!("stopping");
     stop.cancel();
@@ -123,24 +124,4 @@ fn local_policy(users: LocalUsers, listener: SocketAddr) -> AccessPolicy {
     }
     tracing::warn!("any caller is accepted: signatures are not verified");
     AccessPolicy::Everybody
-}
-
-/// The signals that stop the service.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl Signals {
-    fn listen() -> Result<Self, ServiceError> {
-        let listen_for = |kind| signal(kind).map_err(ServiceError::Signals);
-        Ok(Self {
-            terminate: listen_for(SignalKind::terminate())?,
-            interrupt: listen_for(SignalKind::interrupt())?,
-        })
-    }
-
-    async fn next(&mut self) {
-        tokio::select! { _ = self.terminate.recv() => {}, _ = self.interrupt.recv() => {} }
-    }
 }

@@ -84,6 +84,24 @@ impl MetricsServer {
     }
 }
 
+/// Returns the response to `/metrics`, given the result of rendering the page.
+#[must_use]
+pub fn metrics_response(page: Result<String, fmt::Error>) -> Response<String> {
+    match page {
+        Ok(page) => response(StatusCode::OK, OPEN_METRICS, page),
+        Err(fmt::Error) => text(StatusCode::INTERNAL_SERVER_ERROR, "cannot write the page\n"),
+    }
+}
+
+/// Returns the response to `/health`. `problems` has a line for each unhealthy HSM.
+#[must_use]
+pub fn health_response(problems: &str) -> Response<String> {
+    if problems.is_empty() {
+        return text(StatusCode::OK, "ok\n");
+    }
+    text(StatusCode::SERVICE_UNAVAILABLE, problems)
+}
+
 async fn serve_connection(tcp: TcpStream, hsms: Arc<[Probe]>) -> hyper::Result<()> {
     let service = service_fn(|request| {
         let hsms = Arc::clone(&hsms);
@@ -101,26 +119,11 @@ async fn handle(request: &Request<Incoming>, hsms: &[Probe]) -> Response<String>
         return response;
     }
     match request.uri().path() {
-        "/metrics" => metrics(hsms).await,
-        "/health" => health(hsms).await,
+        "/metrics" => metrics_response(page::metrics(sample_all(hsms).await)),
+        // This endpoint reports an uninitialized HSM as unhealthy.
+        "/health" => health_response(&page::health_problems(&sample_all(hsms).await, Waiting::IsUnhealthy)),
         _ => text(StatusCode::NOT_FOUND, "only /metrics and /health exist\n"),
     }
-}
-
-async fn metrics(hsms: &[Probe]) -> Response<String> {
-    match page::metrics(sample_all(hsms).await) {
-        Ok(page) => response(StatusCode::OK, OPEN_METRICS, page),
-        Err(fmt::Error) => text(StatusCode::INTERNAL_SERVER_ERROR, "cannot write the page\n"),
-    }
-}
-
-async fn health(hsms: &[Probe]) -> Response<String> {
-    // This endpoint reports an uninitialized HSM as unhealthy.
-    let problems = page::health_problems(&sample_all(hsms).await, Waiting::IsUnhealthy);
-    if problems.is_empty() {
-        return text(StatusCode::OK, "ok\n");
-    }
-    response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, problems)
 }
 
 fn text(status: StatusCode, text: &str) -> Response<String> {

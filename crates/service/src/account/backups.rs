@@ -5,11 +5,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use super::backup_files::BackupFiles;
+use super::backup_files::copy_backup;
 use super::core::{Core, blocking};
 use super::messages::{ensure_ready, name_of, unknown_filter};
 use super::paging::{SortKey, page};
-use super::state::{self, Cluster, CopyOrigin, Phase, RESTORE_PERIOD, State};
+use super::state::{self, Cluster, CopyOrigin, NewBackup, Phase, RESTORE_PERIOD, State};
 use super::tags::to_tags;
 use super::view::partition;
 use crate::error::ApiError;
@@ -17,14 +17,11 @@ use crate::model::backup::{
     BackupInput, BackupOutput, BackupState, CopyBackupToRegion, CopyBackupToRegionOutput, DescribeBackups,
     DescribeBackupsOutput, DestinationBackup, ModifyBackupAttributes,
 };
-use crate::model::bounds::{Filters, UpTo};
+use crate::model::bounds::Filters;
 use crate::model::cluster::BackupRetentionPolicy;
 use crate::model::names::{BackupId, ClusterId, HsmId, Region};
 use crate::model::timestamp::Timestamp;
 use hsmd::provisioning::backup::{Backup, BackupError, key_file};
-
-/// The number of backups in a response to `DescribeBackups` if the request has no `MaxResults`.
-const DEFAULT_PAGE_SIZE: usize = 50;
 
 /// Backs up the HSM in a directory. `snapshot` is its live state, if it is running.
 pub(super) fn backup_of(directory: &Path, snapshot: Option<hsm::Hsm>) -> Result<Backup, BackupError> {
@@ -41,7 +38,7 @@ impl Core {
         state: &State,
         (cluster_id, cluster): (&ClusterId, &Cluster),
         hsm: &HsmId,
-    ) -> Result<(BackupId, state::Backup, Backup), ApiError> {
+    ) -> Result<(NewBackup, Backup), ApiError> {
         let id: BackupId = self.generate_id(state, "backup-")?;
         let directory = self.paths.hsm(cluster_id, hsm);
         let path = self.paths.backup(&id);
@@ -76,7 +73,7 @@ impl Core {
             mode: cluster.mode,
             policy: None,
         };
-        Ok((id, record, backup))
+        Ok(((id, record), backup))
     }
 
     /// Backs up a cluster from its best HSM, and commits the backup's record. Returns the
@@ -87,7 +84,7 @@ impl Core {
         cluster: &Cluster,
     ) -> Result<Option<(BackupId, Backup)>, ApiError> {
         let Some(hsm) = self.source_of_backup(id, cluster).await else { return Ok(None) };
-        let (backup_id, record, contents) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
+        let ((backup_id, record), contents) = self.back_up(&self.state(), (id, cluster), &hsm).await?;
         self.commit(|state| state.add_backup(Some((backup_id.clone(), record)))).await?;
         Ok(Some((backup_id, contents)))
     }
@@ -138,7 +135,7 @@ impl Core {
         let id: BackupId = self.generate_id(&state, "backup-")?;
         let from = self.paths.backup(&input.backup_id);
         let to = self.paths.backup(&id);
-        blocking(move || BackupFiles::read(&from)?.write(&to)).await?;
+        blocking(move || copy_backup(&from, &to)).await?;
 
         let copy = CopyOrigin { at: now, region: region.clone(), backup: input.backup_id.clone() };
         let backup = state::Backup {
@@ -150,11 +147,7 @@ impl Core {
             policy: None,
             ..source.clone()
         };
-        self.commit(|state| {
-            state.used.insert(id.to_string());
-            state.backups.insert(id, backup);
-        })
-        .await?;
+        self.commit(|state| state.add_backup(Some((id, backup)))).await?;
 
         let destination_backup = DestinationBackup {
             create_timestamp: Timestamp(source.created),
@@ -203,8 +196,7 @@ impl Core {
             Some(false) | None => SortKey::newest_first,
         };
         let found = found.into_iter().map(|(id, backup)| (sort_key(backup.created, id), (id, backup)));
-        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
-        let (listed, next_token) = page(found.collect(), input.next_token.as_ref(), max)?;
+        let (listed, next_token) = page(found.collect(), input.next_token.as_ref(), input.max_results)?;
         let backups = listed.into_iter().map(|(id, backup)| backup.describe(id, moment)).collect();
         Ok(DescribeBackupsOutput { backups, next_token })
     }
@@ -248,7 +240,7 @@ impl Core {
         self.update_backup(&region, &input.backup_id, |backup| backup.never_expires = never_expires).await
     }
 
-    fn backup_state(&self, region: &Region, id: &BackupId) -> Result<BackupState, ApiError> {
+    pub(super) fn backup_state(&self, region: &Region, id: &BackupId) -> Result<BackupState, ApiError> {
         Ok(self.state().backup(region, id)?.state(self.moment()))
     }
 

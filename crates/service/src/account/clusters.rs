@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::backup_files::{BackupFiles, read_backup};
+use super::backup_files::{copy_backup, read_backup};
 use super::backups::requested_retention;
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
@@ -17,17 +17,14 @@ use super::net::free_net;
 use super::paging::{SortKey, page};
 use super::state::{Backup, Cluster, Phase, RETENTION_DAYS, State, Step};
 use super::tags::to_tags;
-use super::view::{ACCOUNT, vpc};
+use super::view::{ACCOUNT, Moment, vpc};
 use crate::error::ApiError;
-use crate::model::bounds::{Filters, UpTo};
+use crate::model::bounds::Filters;
 use crate::model::cluster::{
     self as model, ClusterOutput, CreateCluster, DeleteCluster, DescribeClusters, DescribeClustersOutput,
 };
 use crate::model::names::{AvailabilityZone, BackupArn, BackupId, ClusterId, Region, SubnetId};
 use hsmd::storage::directory::CERTIFICATE;
-
-/// The number of clusters in a response to `DescribeClusters` if the request has no `MaxResults`.
-const DEFAULT_PAGE_SIZE: usize = 25;
 
 impl Core {
     pub(super) async fn create_cluster(
@@ -48,16 +45,17 @@ impl Core {
         let tags = to_tags(input.tag_list)?.unwrap_or_default();
 
         let net = free_net(&state, self.options.port)?;
-        let initial = match &source {
-            Some((backup_id, backup)) => self.seed_from_backup(&id, backup_id, &backup.family).await?,
-            None => InitialState { phase: Phase::Uninitialized, certificate: None, family: id.clone() },
+        let (phase, certificate) = match &source {
+            Some((backup_id, _)) => self.seed_from_backup(&id, backup_id).await?,
+            None => (Phase::Uninitialized, None),
         };
+        let family = source.as_ref().map_or(&id, |(_, backup)| &backup.family).clone();
 
         let now = self.now();
         let cluster = Cluster {
             region,
             created: now,
-            phase: initial.phase,
+            phase,
             step: (Step::Create, now),
             retention_days,
             enforced: enforced_type(&input.hsm_type, mode),
@@ -68,9 +66,9 @@ impl Core {
             security_group: generate_ec2_id(&state, "sg-")?,
             subnets,
             source: source.map(|(backup_id, _)| backup_id),
-            certificate: initial.certificate,
+            certificate,
             tags,
-            family: initial.family,
+            family,
             net,
             hsms: BTreeMap::new(),
         };
@@ -120,36 +118,34 @@ impl Core {
     }
 
     /// Copies a backup into a new cluster's directory as its *seed*, from which its first HSM will be restored. Because
-    /// of the copy, that works even if the backup is deleted meanwhile. Returns what the cluster inherits from the
-    /// backup.
+    /// of the copy, that works even if the backup is deleted meanwhile. Returns the phase and the certificate that the
+    /// cluster inherits from the backup.
     async fn seed_from_backup(
         &self,
         id: &ClusterId,
         backup: &BackupId,
-        family: &ClusterId,
-    ) -> Result<InitialState, ApiError> {
+    ) -> Result<(Phase, Option<String>), ApiError> {
         let directory = self.paths.cluster(id);
         let from = self.paths.backup(backup);
         let to = self.paths.seed(id);
         let content = blocking(move || {
             create_private_directory(&directory).map_err(ApiError::internal)?;
             let content = read_backup(&from)?;
-            BackupFiles::read(&from)?.write(&to)?;
+            copy_backup(&from, &to)?;
             Ok(content)
         });
         let content = content.await?;
         let certificate = content.files.get(CERTIFICATE).and_then(|pem| String::from_utf8(pem.to_vec()).ok());
         let phase = if content.hsm.is_activated() { Phase::Active } else { Phase::Initialized };
-        Ok(InitialState { phase, certificate, family: family.clone() })
+        Ok((phase, certificate))
     }
 
     /// Describes a cluster for the response to an operation that has begun a transition, such as its creation.
     pub(super) fn cluster_output(&self, state: &State, id: &ClusterId) -> Result<ClusterOutput, ApiError> {
         let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
-        let mut moment = self.moment();
         // As at AWS, the response shows an in-progress state, however briefly that lasts. The cluster is therefore
         // described as it was when its last transition began.
-        moment.now = cluster.step_began();
+        let moment = Moment { now: cluster.step_began(), ..self.moment() };
         Ok(ClusterOutput { cluster: self.describe_cluster(id, cluster, moment)? })
     }
 
@@ -189,8 +185,7 @@ impl Core {
         };
 
         let found = found.into_iter().map(|(id, cluster)| (sort_key(id, cluster), (id, cluster)));
-        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
-        let (items, next_token) = page(found.collect(), input.next_token.as_ref(), max)?;
+        let (items, next_token) = page(found.collect(), input.next_token.as_ref(), input.max_results)?;
         let clusters = items.into_iter().map(|(id, cluster)| self.describe_cluster(id, cluster, moment));
         Ok(DescribeClustersOutput { clusters: clusters.collect::<Result<_, _>>()?, next_token })
     }
@@ -262,14 +257,6 @@ impl Core {
         }
         Ok(())
     }
-}
-
-/// The initial state of a new cluster.
-struct InitialState {
-    phase: Phase,
-    certificate: Option<String>,
-    /// The cluster's own ID or, if it is restored from a backup, the ID of the original cluster that it descends from.
-    family: ClusterId,
 }
 
 /// Assigns each distinct subnet to an Availability Zone. There is no EC2 to ask, so a subnet gets the zone that

@@ -123,25 +123,18 @@ impl Paths {
 
     /// Returns the path of a backup, in the format of `hsmd backup`.
     pub(super) fn backup(&self, backup: &BackupId) -> PathBuf {
-        self.backups().join(backup_file(backup))
+        self.backups().join(format!("{backup}.backup"))
     }
 
     /// Returns the path of the backup from which a cluster without HSMs creates its next one.
     pub(super) fn seed(&self, cluster: &ClusterId) -> PathBuf {
-        self.cluster(cluster).join(SEED)
+        self.cluster(cluster).join("seed.backup")
     }
 
     /// Returns the path of the backup that a rollback to the previous HSM type restores.
     pub(super) fn before_type_change(&self, cluster: &ClusterId) -> PathBuf {
-        self.cluster(cluster).join(BEFORE_TYPE_CHANGE)
+        self.cluster(cluster).join("before-type-change.backup")
     }
-}
-
-const SEED: &str = "seed.backup";
-const BEFORE_TYPE_CHANGE: &str = "before-type-change.backup";
-
-fn backup_file(backup: &BackupId) -> String {
-    format!("{backup}.backup")
 }
 
 /// Reads the state file. Its version is checked first, so that the file of a later release is not reported as damaged.

@@ -4,15 +4,15 @@
 
 use std::sync::Arc;
 
-use super::backup_files::{BackupFiles, read_backup};
+use super::backup_files::{copy_backup, read_backup};
 use super::backups::requested_retention;
 use super::core::{Core, blocking};
+use super::hsms::NewHsm;
 use super::messages::name_of;
 use super::state::{Backup, Cluster, DAY, Hsm, Phase, Rollback, State, Step};
 use crate::error::ApiError;
 use crate::model::cluster::{ClusterMode, ClusterOutput, ModifyCluster};
 use crate::model::names::{ClusterId, HsmId, HsmType, Region};
-use hsm::Identity;
 use hsmd::provisioning::backup::Backup as Content;
 use hsmd::provisioning::member;
 use protocol::ClusterType;
@@ -24,14 +24,6 @@ const HSM2M: &str = "hsm2m.medium";
 /// The most HSMs that a cluster may have when its type is changed. AWS replaces the HSMs one by one, so it needs room
 /// for one more within its limit of 28.
 const MAX_HSMS_TO_MODIFY: usize = 27;
-
-/// A new HSM that takes over the address of an existing HSM in a rollback.
-struct Replacement {
-    id: HsmId,
-    identity: Identity,
-    /// The HSM's entry in the account's state.
-    record: Hsm,
-}
 
 /// The arguments of a type change.
 struct TypeChange<'a> {
@@ -88,13 +80,13 @@ impl Core {
         // which its next HSM would be restored.
         let (source, backup) = match self.source_of_backup(id, cluster).await {
             Some(hsm) => {
-                let (backup_id, record, _) = self.back_up(state, (id, cluster), &hsm).await?;
+                let ((backup_id, record), _) = self.back_up(state, (id, cluster), &hsm).await?;
                 (self.paths.backup(&backup_id), Some((backup_id, record)))
             }
             None => (self.paths.seed(id), None),
         };
         let rollback_backup = self.paths.before_type_change(id);
-        blocking(move || BackupFiles::read(&source)?.write(&rollback_backup)).await?;
+        blocking(move || copy_backup(&source, &rollback_backup)).await?;
         let now = self.now();
         let rollback = Rollback { hsm_type: cluster.hsm_type.clone(), until: now.saturating_add(DAY) };
         self.commit(|state| {
@@ -132,11 +124,11 @@ impl Core {
 
         // The block catches the errors of these steps, because HSMs must be started again whatever the outcome.
         let done = async {
-            let (backup_id, record, _) = self.back_up(state, (id, cluster), &hsm_to_back_up).await?;
+            let (backup, _) = self.back_up(state, (id, cluster), &hsm_to_back_up).await?;
             self.restore(id, &replacements, content).await?;
             let now = self.now();
             self.commit(|state| {
-                state.add_backup(Some((backup_id, record)));
+                state.add_backup(Some(backup));
                 for hsm in &replacements {
                     state.used.insert(hsm.id.to_string());
                     state.nodes.insert(cluster.family.clone(), hsm.record.node_id.saturating_add(1));
@@ -167,20 +159,20 @@ impl Core {
         Ok(state)
     }
 
-    /// Plans a replacement for each HSM that has not been deleted, in creation order. Each replacement gets a node ID
-    /// that no HSM of the cluster, or of a cluster that shares its origin, has had.
-    fn replacements(&self, state: &State, cluster: &Cluster) -> Result<Vec<Replacement>, ApiError> {
+    /// Plans a replacement for each HSM that has not been deleted, in creation order. Each replacement takes over that
+    /// HSM's address, and gets a node ID that no HSM of the cluster, or of a cluster that shares its origin, has had.
+    fn replacements(&self, state: &State, cluster: &Cluster) -> Result<Vec<NewHsm>, ApiError> {
         let next_node_id = state.nodes.get(&cluster.family).copied().unwrap_or_default();
         let alive = cluster.hsms_in_creation_order().into_iter().filter(|(_, hsm)| hsm.deleted.is_none());
         let replacements = alive.zip(next_node_id..).map(|((_, hsm), node_id)| {
             let (id, identity) = self.generate_hsm_id(state, node_id)?;
-            Ok(Replacement { id, identity, record: Hsm { node_id, created: self.now(), ..hsm.clone() } })
+            Ok(NewHsm { id, identity, record: Hsm { node_id, created: self.now(), ..hsm.clone() } })
         });
         replacements.collect()
     }
 
     /// Creates the directory of each replacement, with the users and keys in `content`.
-    async fn restore(&self, id: &ClusterId, hsms: &[Replacement], content: Content) -> Result<(), ApiError> {
+    async fn restore(&self, id: &ClusterId, hsms: &[NewHsm], content: Content) -> Result<(), ApiError> {
         let members: Vec<_> =
             hsms.iter().map(|hsm| self.member(hsm.record.node_id, hsm.record.address)).collect();
         let directories: Vec<_> =

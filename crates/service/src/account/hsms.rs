@@ -11,13 +11,14 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::backup_files::{BackupFiles, read_backup};
+use super::backup_files::{copy_backup, read_backup};
 use super::backups::backup_of;
 use super::core::{Core, blocking};
 use super::directory::create_private_directory;
 use super::ids::generate_ec2_id;
 use super::net::free_address;
-use super::state::{self, Cluster, Hsm, Phase, State};
+use super::state::{Cluster, Hsm, NewBackup, Phase, State};
+use super::view::Moment;
 use crate::error::ApiError;
 use crate::model::hsm::{CreateHsm, CreateHsmOutput, DeleteHsm, DeleteHsmOutput};
 use crate::model::names::{BackupId, ClusterId, EniId, HsmId, Region};
@@ -31,15 +32,12 @@ use protocol::device::Member;
 const MAX_HSMS: usize = 28;
 
 /// An HSM that is being created.
-struct NewHsm {
-    id: HsmId,
-    identity: Identity,
+pub(super) struct NewHsm {
+    pub(super) id: HsmId,
+    pub(super) identity: Identity,
     /// The HSM's entry in the account's state.
-    record: Hsm,
+    pub(super) record: Hsm,
 }
-
-/// A backup whose record has not been committed yet.
-type NewBackup = (BackupId, state::Backup);
 
 impl Core {
     pub(super) async fn create_hsm(
@@ -69,22 +67,33 @@ impl Core {
 
         let new = self.new_hsm(&state, cluster, input)?;
         let hsm_id = new.id.clone();
-        let record = new.record.clone();
+        let committed = self.start_and_commit(&state, (&id, cluster), new).await;
+        if committed.is_err() {
+            self.supervisor.stop(&hsm_id).await;
+            self.remove_orphaned_files().await;
+        }
+        let state = committed?;
 
-        let provisioned = self.provision(&state, (&id, cluster), new).await;
-        let directory = self.paths.hsm(&id, &hsm_id);
-        let started = match provisioned {
-            Ok(backup) => self.supervisor.start(&id, &hsm_id, &directory).await.map(|()| backup),
-            Err(error) => return self.undo_creation(&hsm_id, error).await,
-        };
-        let backup = match started {
-            Ok(backup) => backup,
-            Err(reason) => return self.undo_creation(&hsm_id, ApiError::Service(reason)).await,
-        };
-        if let Some(cluster_type) = cluster.enforced
-            && let Err(refusal) = self.supervisor.set_type(&hsm_id, cluster_type).await
-        {
-            return self.undo_creation(&hsm_id, ApiError::internal(refusal.text())).await;
+        self.update_members(&id, &state).await;
+        self.supervisor.start_replication(&hsm_id);
+        self.create_hsm_output(&state, &id, &hsm_id)
+    }
+
+    /// Creates a new HSM's directory, starts the HSM, and commits its record. After an error, the caller must stop the
+    /// HSM and remove its files.
+    async fn start_and_commit(
+        &self,
+        state: &State,
+        (id, cluster): (&ClusterId, &Cluster),
+        new: NewHsm,
+    ) -> Result<Arc<State>, ApiError> {
+        let hsm_id = new.id.clone();
+        let record = new.record.clone();
+        let backup = self.provision(state, (id, cluster), new).await?;
+        self.supervisor.start(id, &hsm_id, &self.paths.hsm(id, &hsm_id)).await.map_err(ApiError::Service)?;
+        if let Some(cluster_type) = cluster.enforced {
+            let set = self.supervisor.set_type(&hsm_id, cluster_type).await;
+            set.map_err(|refusal| ApiError::internal(refusal.text()))?;
         }
 
         // The HSM is in `CREATE_IN_PROGRESS` for the `--pace` period after `created`. Provisioning took time, so let
@@ -96,15 +105,7 @@ impl Core {
             self.supervisor.stop(&hsm_id).await;
         }
 
-        let committed = self.commit(|state| add_hsm(state, &id, (hsm_id.clone(), record), backup)).await;
-        let state = match committed {
-            Ok(state) => state,
-            Err(error) => return self.undo_creation(&hsm_id, error).await,
-        };
-
-        self.update_members(&id, &state).await;
-        self.supervisor.start_replication(&hsm_id);
-        self.create_hsm_output(&state, &id, &hsm_id)
+        self.commit(|state| add_hsm(state, id, (hsm_id, record), backup)).await
     }
 
     fn ensure_accepts_hsm(&self, id: &ClusterId, cluster: &Cluster) -> Result<(), ApiError> {
@@ -164,8 +165,8 @@ impl Core {
 
         let (new_backup, backup) = match self.source_of_backup(id, cluster).await {
             Some(source) => {
-                let (backup_id, record, backup) = self.back_up(state, (id, cluster), &source).await?;
-                (Some((backup_id, record)), backup)
+                let (new_backup, backup) = self.back_up(state, (id, cluster), &source).await?;
+                (Some(new_backup), backup)
             }
             None => (None, self.read_seed(id).await?),
         };
@@ -215,12 +216,6 @@ impl Core {
         blocking(move || read_backup(&seed)).await
     }
 
-    async fn undo_creation<T>(&self, id: &HsmId, error: ApiError) -> Result<T, ApiError> {
-        self.supervisor.stop(id).await;
-        self.remove_orphaned_files().await;
-        Err(error)
-    }
-
     /// Describes a new HSM as it was at the moment of its creation, so that the response shows `CREATE_IN_PROGRESS`.
     fn create_hsm_output(
         &self,
@@ -230,8 +225,7 @@ impl Core {
     ) -> Result<CreateHsmOutput, ApiError> {
         let cluster = state.clusters.get(id).ok_or_else(|| ApiError::internal("the cluster is gone"))?;
         let hsm = cluster.hsms.get(hsm_id).ok_or_else(|| ApiError::internal("the HSM is gone"))?;
-        let mut moment = self.moment();
-        moment.now = hsm.created;
+        let moment = Moment { now: hsm.created, ..self.moment() };
         Ok(CreateHsmOutput { hsm: self.describe_hsm(id, cluster, (hsm_id, hsm), moment)? })
     }
 
@@ -268,7 +262,7 @@ impl Core {
             // The HSM has no data yet, and no certificate with which clients could trust a restored copy.
             Phase::Uninitialized => None,
             Phase::Initialized | Phase::Active | Phase::Deleted => {
-                let (backup_id, record, _) = self.back_up(&self.state(), (id, cluster), hsm_id).await?;
+                let ((backup_id, record), _) = self.back_up(&self.state(), (id, cluster), hsm_id).await?;
                 self.keep_seed(id, &backup_id).await?;
                 Some((backup_id, record))
             }
@@ -289,7 +283,7 @@ impl Core {
     async fn keep_seed(&self, id: &ClusterId, backup: &BackupId) -> Result<(), ApiError> {
         let from = self.paths.backup(backup);
         let to = self.paths.seed(id);
-        blocking(move || BackupFiles::read(&from)?.write(&to)).await
+        blocking(move || copy_backup(&from, &to)).await
     }
 
     /// Writes the cluster's member list to each HSM's settings, and passes it to the running HSMs.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::core::{Core, blocking};
 use super::state::{Cluster, Phase, State, Step};
+use super::view::{Moment, read_pem};
 use crate::error::ApiError;
 use crate::model::cluster::{InitializeCluster, InitializeClusterOutput};
 use crate::model::hsm::HsmState;
@@ -52,9 +53,7 @@ impl Core {
 
         let cluster = state.cluster(&region, id)?;
         // Describe the cluster at the moment of the change, so that the response shows `INITIALIZE_IN_PROGRESS`.
-        let mut moment = self.moment();
-        moment.now = now;
-        let described = self.describe_cluster(id, cluster, moment)?;
+        let described = self.describe_cluster(id, cluster, Moment { now, ..self.moment() })?;
         Ok(InitializeClusterOutput { state: described.state, state_message: described.state_message })
     }
 
@@ -100,9 +99,7 @@ fn check_certificates(directory: &Path, signed: SignedCertificates) -> Result<Si
 
 fn mark_initialized(state: &mut State, id: &ClusterId, directory: &Path, now: u64) {
     if let Some(cluster) = state.clusters.get_mut(id) {
-        cluster.certificate = files::read_regular_text(directory.join(CERTIFICATE), files::limit::CONFIG)
-            .ok()
-            .map(String::from);
+        cluster.certificate = read_pem(&directory.join(CERTIFICATE));
         cluster.phase = Phase::Initialized;
         cluster.step = (Step::Initialize, now);
     }

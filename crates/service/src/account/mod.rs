@@ -81,15 +81,6 @@ impl Default for Options {
     }
 }
 
-/// The health of an account's HSMs.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Health {
-    /// All HSMs are healthy.
-    Healthy,
-    /// Some HSMs are unhealthy. The text has one newline-terminated line for each problem.
-    Unhealthy(String),
-}
-
 impl Account {
     /// Opens the account in a directory, creating it if necessary, and starts its HSMs.
     ///
@@ -119,12 +110,11 @@ impl Account {
             .await;
     }
 
-    /// Checks the HSMs' health, for `GET /health`. An uninitialized cluster counts as healthy.
-    pub async fn health(&self) -> Health {
+    /// Returns a line for each unhealthy HSM, for `GET /health`. An uninitialized cluster counts as healthy.
+    pub async fn health_problems(&self) -> String {
         let (running, mut problems) = self.0.supervisor.probes();
         problems.push(page::health_problems(&sample_all(&running).await, Waiting::IsHealthy));
-        let problems = problems.concat();
-        if problems.is_empty() { Health::Healthy } else { Health::Unhealthy(problems) }
+        problems.concat()
     }
 
     /// Returns a probe for each running HSM. A probe samples the HSM's status.

@@ -9,6 +9,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use data_encoding::BASE64URL_NOPAD;
 
 use crate::error::ApiError;
+use crate::model::bounds::UpTo;
 use crate::model::names::{NextToken, TagKey};
 
 /// A sort key holds the characters of a tag's key that begin within this many bytes.
@@ -50,15 +51,16 @@ impl SortKey {
     }
 }
 
-/// Returns the page that follows `token`, and the token of the next page if there is one.
+/// Returns the page that follows `token`, and the token of the next page if there is one. If the request has no
+/// `max_results`, the page has as many items as the operation allows, which is `MAX`.
 ///
 /// # Errors
 ///
 /// Fails if the token is invalid or belongs to a list with another sort order.
-pub(super) fn page<T>(
+pub(super) fn page<T, const MAX: usize>(
     mut all: Vec<(SortKey, T)>,
     token: Option<&NextToken>,
-    max: usize,
+    max_results: Option<UpTo<MAX>>,
 ) -> Result<(Vec<T>, Option<String>), ApiError> {
     all.sort_by(|(first, _), (second, _)| first.cmp(second));
     if let Some(token) = token.filter(|token| !token.as_str().is_empty()) {
@@ -70,6 +72,7 @@ pub(super) fn page<T>(
         }
         all.retain(|(sort_key, _)| *sort_key > after);
     }
+    let max = max_results.map_or(MAX, UpTo::get);
     let has_more_pages = all.len() > max;
     let next_token = match all.get(max.saturating_sub(1)) {
         Some((last_key, _)) if has_more_pages => Some(BASE64URL_NOPAD.encode(last_key.0.as_bytes())),
@@ -93,13 +96,13 @@ mod tests {
         let all = |numbers: &[u64]| {
             numbers.iter().map(|n| (SortKey::oldest_first(*n, &"a"), *n)).collect::<Vec<_>>()
         };
-        let (items, token) = page(all(&[3, 1, 2]), None, 2).unwrap();
+        let (items, token) = page::<_, 2>(all(&[3, 1, 2]), None, None).unwrap();
         assert_eq!(items, [1, 2]);
         let token = NextToken::parse(&token.unwrap()).unwrap();
-        assert_eq!(page(all(&[1, 3, 4]), Some(&token), 2).unwrap(), (vec![3, 4], None));
-        assert_eq!(page(all(&[]), Some(&token), 2).unwrap(), (vec![], None));
-        assert!(page(all(&[1]), Some(&NextToken::parse("???").unwrap()), 2).is_err());
+        assert_eq!(page::<_, 2>(all(&[1, 3, 4]), Some(&token), None).unwrap(), (vec![3, 4], None));
+        assert_eq!(page::<_, 2>(all(&[]), Some(&token), None).unwrap(), (vec![], None));
+        assert!(page::<_, 2>(all(&[1]), Some(&NextToken::parse("???").unwrap()), None).is_err());
         let other = vec![(SortKey::newest_first(1, &"a"), 1)];
-        assert!(page(other, Some(&token), 2).is_err());
+        assert!(page::<_, 2>(other, Some(&token), None).is_err());
     }
 }

@@ -29,9 +29,12 @@ pub(super) struct State {
     pub(super) nodes: BTreeMap<ClusterId, u32>,
 }
 
+/// A backup whose record has not been committed yet.
+pub(super) type NewBackup = (BackupId, Backup);
+
 impl State {
     /// Records a new backup, if there is one.
-    pub(super) fn add_backup(&mut self, backup: Option<(BackupId, Backup)>) {
+    pub(super) fn add_backup(&mut self, backup: Option<NewBackup>) {
         if let Some((id, record)) = backup {
             self.used.insert(id.to_string());
             self.backups.insert(id, record);

@@ -11,7 +11,6 @@ use tokio::time::timeout;
 
 use super::ports::Ports;
 use crate::model::names::{ClusterId, HsmId};
-use hsm;
 use hsmd::engine::Engine;
 use hsmd::engine::clock::Clock;
 use hsmd::provisioning::member::set_cluster_name;

@@ -9,7 +9,6 @@ use super::paging::{SortKey, page};
 use super::state::{State, Tags};
 use super::view::{ACCOUNT, tags};
 use crate::error::ApiError;
-use crate::model::bounds::UpTo;
 use crate::model::names::{BackupId, CloudHsmArn, ClusterId, Region, ResourceId, ResourcePolicy};
 use crate::model::policy::{GetResourcePolicyOutput, PolicyInput, PolicyOutput, PutResourcePolicy};
 use crate::model::tag::{
@@ -18,9 +17,6 @@ use crate::model::tag::{
 
 /// AWS's response for a backup without a policy.
 const NO_POLICY: &str = "{}";
-
-/// The number of tags in a response to `ListTags` if the request has no `MaxResults`.
-const DEFAULT_PAGE_SIZE: usize = 100;
 
 impl Core {
     pub(super) async fn tag_resource(
@@ -68,8 +64,7 @@ impl Core {
         let state = self.state();
         let all = tags(state.tags(region, &input.resource_id)?);
         let all = all.into_iter().map(|tag| (SortKey::tag(&tag.key), tag)).collect();
-        let max = input.max_results.map_or(DEFAULT_PAGE_SIZE, UpTo::get);
-        let (tag_list, next_token) = page(all, input.next_token.as_ref(), max)?;
+        let (tag_list, next_token) = page(all, input.next_token.as_ref(), input.max_results)?;
         Ok(ListTagsOutput { tag_list, next_token })
     }
 
@@ -80,8 +75,7 @@ impl Core {
     ) -> Result<PolicyOutput, ApiError> {
         let policy = input.policy.ok_or_else(|| ApiError::invalid("Policy is missing."))?;
         let (arn, id) = self.backup_for_policy(&region, input.resource_arn)?;
-        let backup_state = self.state().backup(&region, &id)?.state(self.moment());
-        ensure_ready(&id, backup_state)?;
+        ensure_ready(&id, self.backup_state(&region, &id)?)?;
         if !serde_json::from_str::<serde_json::Value>(policy.as_str()).is_ok_and(|policy| policy.is_object())
         {
             return Err(ApiError::invalid("Policy is not a JSON object."));

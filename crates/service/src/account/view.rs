@@ -73,12 +73,13 @@ impl Core {
             .into_iter()
             .map(|hsm| self.describe_hsm(id, cluster, hsm, moment));
         let hsms = hsms.collect::<Result<Vec<_>, _>>()?;
+        let retention_days = cluster.retention_days.to_string();
 
         Ok(cluster::Cluster {
             backup_policy: "DEFAULT",
             backup_retention_policy: BackupRetentionPolicy {
                 kind: Some(BackupRetentionType::Days),
-                value: Some(parse(&cluster.retention_days.to_string(), BackupRetentionValue::parse)?),
+                value: Some(BackupRetentionValue::parse(&retention_days).map_err(ApiError::internal)?),
             },
             cluster_id: id.clone(),
             create_timestamp: Timestamp(cluster.created),
@@ -137,9 +138,9 @@ impl Core {
             NetworkType::Ipv4 => None,
             // The loopback interface has no spare IPv6 addresses to give to HSMs. Report the IPv4-mapped address, such
             // as `::ffff:127.10.1.4`, which reaches the same socket.
-            NetworkType::DualStack => {
-                Some(parse(&hsm.address.to_ipv6_mapped().to_string(), IpV6Address::parse)?)
-            }
+            NetworkType::DualStack => Some(
+                IpV6Address::parse(&hsm.address.to_ipv6_mapped().to_string()).map_err(ApiError::internal)?,
+            ),
         };
 
         Ok(hsm::Hsm {
@@ -147,7 +148,7 @@ impl Core {
             cluster_id: cluster_id.clone(),
             subnet_id: hsm.subnet.clone(),
             eni_id: hsm.interface.clone(),
-            eni_ip: parse(&hsm.address.to_string(), IpAddress::parse)?,
+            eni_ip: IpAddress::parse(&hsm.address.to_string()).map_err(ApiError::internal)?,
             eni_ip_v6,
             hsm_id: id.clone(),
             hsm_type: cluster.hsm_type.clone(),
@@ -228,11 +229,6 @@ fn state_message(state: ClusterState) -> Option<&'static str> {
     }
 }
 
-fn read_pem(path: &Path) -> Option<String> {
+pub(super) fn read_pem(path: &Path) -> Option<String> {
     files::read_regular_text(path, files::limit::CONFIG).ok().map(String::from)
-}
-
-/// Parses a stored value, which is expected to match the service model's pattern.
-fn parse<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<T, ApiError> {
-    parse(text).map_err(ApiError::internal)
 }

@@ -1,5 +1,6 @@
 //! Handles one HTTP request, which is an API call, a health check or a request for the metrics.
 
+use std::fmt;
 use std::time::SystemTime;
 
 use bytes::Bytes;
@@ -16,15 +17,13 @@ use super::protocol::Protocol;
 use super::request_error::RequestError;
 use super::request_id::RequestId;
 use super::route::{Route, RouteError, route};
-use crate::account::Health;
 use crate::account::operation::Operation;
 use crate::model::names::Region;
+use monitoring::metrics::{health_response, metrics_response};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-amzn-requestid");
 const SMITHY_PROTOCOL: HeaderName = HeaderName::from_static("smithy-protocol");
 const RPC_V2_CBOR: HeaderValue = HeaderValue::from_static("rpc-v2-cbor");
-const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-const PLAIN: &str = "text/plain; charset=utf-8";
 
 type Body = Full<Bytes>;
 
@@ -32,11 +31,13 @@ pub(super) async fn handle(api: &ApiServer, caller: Caller, request: Request<Inc
     let id = RequestId::new();
     let (head, body) = request.into_parts();
     let mut response = match route(&head) {
-        Ok(Route::Health) => health(api).await,
-        Ok(Route::Metrics) => metrics(api).await,
+        Ok(Route::Health) => health_response(&api.account.health_problems().await).map(Body::from),
+        Ok(Route::Metrics) => metrics_response(metrics(api).await).map(Body::from),
         Ok(Route::Call(protocol, operation)) => {
-            let outcome = api.call_and_record(caller, protocol, operation, &head, body, id).await;
-            outcome.map_or_else(|error| exception(protocol, &error), |body| success(protocol, body))
+            match api.call_and_record(caller, protocol, operation, &head, body, id).await {
+                Ok(body) => protocol_response(protocol, StatusCode::OK, body),
+                Err(error) => exception(protocol, &error),
+            }
         }
         Err(RouteError { protocol, error }) => {
             tracing::info!(request_id = %id, outcome = error.name(), "request");
@@ -96,47 +97,24 @@ impl ApiServer {
     }
 }
 
-async fn health(api: &ApiServer) -> Response<Body> {
-    match api.account.health().await {
-        Health::Healthy => response(StatusCode::OK, PLAIN, "ok\n"),
-        Health::Unhealthy(lines) => response(StatusCode::SERVICE_UNAVAILABLE, PLAIN, lines),
-    }
-}
-
 /// Returns the HSMs' metrics followed by the API's own.
-async fn metrics(api: &ApiServer) -> Response<Body> {
-    match (api.account.metrics().await, api.calls.render(api.account.hsms())) {
-        (Ok(account), Ok(calls)) => {
-            // OpenMetrics text ends with the line `# EOF`, so the first of the two texts must lose that line.
-            let page = format!("{}{calls}", account.trim_end_matches("# EOF\n"));
-            response(StatusCode::OK, OPEN_METRICS, page)
-        }
-        (Err(_), _) | (_, Err(_)) => {
-            response(StatusCode::INTERNAL_SERVER_ERROR, PLAIN, "cannot write the page\n")
-        }
-    }
+async fn metrics(api: &ApiServer) -> Result<String, fmt::Error> {
+    let account = api.account.metrics().await?;
+    let calls = api.calls.render(api.account.hsms())?;
+    // OpenMetrics text ends with the line `# EOF`, so the first of the two texts must lose that line.
+    Ok(format!("{}{calls}", account.trim_end_matches("# EOF\n")))
 }
 
 fn exception(protocol: Protocol, error: &RequestError) -> Response<Body> {
-    protocol_response(protocol, error.status(), protocol.write_exception(error.exception()))
-}
-
-fn success(protocol: Protocol, body: Bytes) -> Response<Body> {
-    protocol_response(protocol, StatusCode::OK, body)
+    protocol_response(protocol, error.status(), error.encode(protocol))
 }
 
 fn protocol_response(protocol: Protocol, status: StatusCode, body: Bytes) -> Response<Body> {
-    let mut response = response(status, protocol.content_type(), body);
-    match protocol {
-        Protocol::Json => {}
-        Protocol::Cbor => drop(response.headers_mut().insert(SMITHY_PROTOCOL, RPC_V2_CBOR)),
-    }
-    response
-}
-
-fn response(status: StatusCode, content_type: &'static str, body: impl Into<Bytes>) -> Response<Body> {
-    let mut response = Response::new(Full::new(body.into()));
+    let mut response = Response::new(Full::new(body));
     *response.status_mut() = status;
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(protocol.content_type()));
+    if protocol == Protocol::Cbor {
+        response.headers_mut().insert(SMITHY_PROTOCOL, RPC_V2_CBOR);
+    }
     response
 }

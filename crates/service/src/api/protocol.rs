@@ -16,18 +16,6 @@ pub(super) enum Protocol {
     Cbor,
 }
 
-/// An error in the form in which clients receive it.
-pub(super) struct Exception<'a> {
-    /// The exception's name without a namespace, such as `SerializationException`.
-    pub(super) name: &'a str,
-    /// The key under which the response has `text`: `Message` or `message`.
-    pub(super) member: &'static str,
-    pub(super) text: String,
-}
-
-/// The prefix of exception names in CBOR. That protocol requires names to include their namespace.
-const NAMESPACE: &str = "com.amazonaws.cloudhsmv2#";
-
 impl Protocol {
     pub(super) const fn content_type(self) -> &'static str {
         match self {
@@ -46,18 +34,6 @@ impl Protocol {
             Self::Cbor => cbor::read(body).map_err(malformed)?,
         };
         if value.is_object() { Ok(value) } else { Err(malformed("it is not a structure")) }
-    }
-
-    pub(super) fn write_exception(self, exception: Exception<'_>) -> Bytes {
-        let Exception { name, member, text } = exception;
-        let type_name = match self {
-            Self::Json => name.to_owned(),
-            Self::Cbor => format!("{NAMESPACE}{name}"),
-        };
-        let members = [("__type".to_owned(), type_name), (member.to_owned(), text)];
-        let members: Map<_, _> =
-            members.map(|(name, text)| (name, Value::String(text))).into_iter().collect();
-        self.encode(&members).unwrap_or_default()
     }
 }
 

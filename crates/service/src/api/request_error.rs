@@ -1,11 +1,17 @@
 //! The error of an API request, whichever layer it comes from.
 
+use bytes::Bytes;
 use hyper::StatusCode;
+use serde_json::json;
 
 use super::http_error::HttpError;
-use super::protocol::Exception;
+use super::protocol::Protocol;
+use crate::account::operation::Encode;
 use crate::error::ApiError;
 use crate::model::decode::DecodeError;
+
+/// The prefix of exception names in CBOR. That protocol requires names to include their namespace.
+const NAMESPACE: &str = "com.amazonaws.cloudhsmv2#";
 
 /// A request that the server rejected, or an operation that failed.
 #[derive(Debug, thiserror::Error)]
@@ -36,19 +42,21 @@ impl RequestError {
     pub(super) fn status(&self) -> StatusCode {
         match self {
             Self::Http(error) => error.status(),
-            Self::Api(error) => {
-                StatusCode::from_u16(error.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
-            }
+            Self::Api(error) => error.status(),
         }
     }
 
-    /// Returns the error as an exception. CloudHSM's own exceptions have their text under the key `Message`. The
+    /// Encodes the error as an exception. CloudHSM's own exceptions have their text under the key `Message`. The
     /// exceptions that all AWS services share have it under `message`, in lower case.
-    pub(super) fn exception(&self) -> Exception<'static> {
+    pub(super) fn encode(&self, protocol: Protocol) -> Bytes {
         let member = match self {
             Self::Http(_) => "message",
             Self::Api(_) => "Message",
         };
-        Exception { name: self.name(), member, text: self.to_string() }
+        let type_name = match protocol {
+            Protocol::Json => self.name().to_owned(),
+            Protocol::Cbor => format!("{NAMESPACE}{}", self.name()),
+        };
+        protocol.encode(&json!({ "__type": type_name, member: self.to_string() })).unwrap_or_default()
     }
 }

@@ -6,6 +6,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 
 use super::names::FilterField;
+use super::text::check_length;
 
 /// A number from 1 to `MAX`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,13 +55,8 @@ impl<T, const MAX: usize> List<T, MAX> {
 impl<'de, T: Deserialize<'de>, const MAX: usize> Deserialize<'de> for List<T, MAX> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let list = Vec::deserialize(deserializer)?;
-        match list.len() {
-            0 => Err(D::Error::custom("Member must have length greater than or equal to 1")),
-            length if length > MAX => {
-                Err(D::Error::custom(format!("Member must have length less than or equal to {MAX}")))
-            }
-            _ => Ok(Self(list)),
-        }
+        check_length(list.len(), &(1..=MAX)).map_err(D::Error::custom)?;
+        Ok(Self(list))
     }
 }
 
@@ -74,10 +70,7 @@ impl Filters {
 impl<'de> Deserialize<'de> for Filters {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let filters = BTreeMap::<FilterField, Vec<String>>::deserialize(deserializer)?;
-        if filters.len() > MAX_FILTERS {
-            let limit = format!("Member must have length less than or equal to {MAX_FILTERS}");
-            return Err(D::Error::custom(limit));
-        }
+        check_length(filters.len(), &(0..=MAX_FILTERS)).map_err(D::Error::custom)?;
         Ok(Self(filters))
     }
 }

@@ -36,14 +36,7 @@ impl<K: Kind> Text<K> {
     ///
     /// Returns the violated constraint, in AWS's wording.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let length = text.chars().count();
-        let limits = K::LENGTHS;
-        if length < *limits.start() {
-            return Err(format!("Member must have length greater than or equal to {}", limits.start()));
-        }
-        if length > *limits.end() {
-            return Err(format!("Member must have length less than or equal to {}", limits.end()));
-        }
+        check_length(text.chars().count(), &K::LENGTHS)?;
         if K::PATTERN != ANY && !matches(K::PATTERN, text) {
             return Err(format!("Member must satisfy regular expression pattern: {}", K::PATTERN));
         }
@@ -75,6 +68,17 @@ impl<'de, K: Kind> Deserialize<'de> for Text<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         Self::parse(&String::deserialize(deserializer)?).map_err(D::Error::custom)
     }
+}
+
+/// Checks the length of a string, a list or a map. The error is the violated constraint, in AWS's wording.
+pub(super) fn check_length(length: usize, limits: &RangeInclusive<usize>) -> Result<(), String> {
+    if length < *limits.start() {
+        return Err(format!("Member must have length greater than or equal to {}", limits.start()));
+    }
+    if length > *limits.end() {
+        return Err(format!("Member must have length less than or equal to {}", limits.end()));
+    }
+    Ok(())
 }
 
 /// The cache of compiled patterns. `None` stands for a pattern that does not compile, and matches nothing.
