@@ -1,20 +1,16 @@
 //! Encryption, decryption and MACs of application data.
 
-#[expect(deprecated, reason = "AWS supports 3DES for old data")]
-use aws_lc_rs::cipher::DES_EDE3_FOR_LEGACY_USE_ONLY;
-use aws_lc_rs::cipher::{
-    AES_128, AES_192, AES_256, DecryptingKey, DecryptionContext, EncryptingKey, EncryptionContext,
-    UnboundCipherKey,
-};
+use aws_lc_rs::cipher::{DecryptingKey, DecryptionContext, EncryptingKey, EncryptionContext};
 use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::iv::FixedLength;
 use aws_lc_rs::{cmac, hmac};
 use zeroize::Zeroizing;
 
+use super::keys::symmetric::cipher_key;
 use super::signing::raw;
 use super::wrapping::{self, WrappingKey};
 use protocol::cipher::{CipherMechanism, MacMechanism};
-use protocol::key::{Hash, KeyType};
+use protocol::key::Hash;
 use protocol::wrap::WrappedBytes;
 use protocol::wrapping::WrapMechanism;
 
@@ -37,9 +33,15 @@ impl From<Unspecified> for CipherError {
 /// Fails if the key, mechanism and data do not match.
 pub fn encrypt(mechanism: &CipherMechanism, key: &[u8], data: &[u8]) -> Result<WrappedBytes, CipherError> {
     let cipher_key = || cipher_key(mechanism.key_type(), key);
+    // Some mechanisms also wrap keys. For those, the data is passed to `wrapping` in place of a key's value.
+    let wrap = |mechanism, key| wrapping::wrap(&mechanism, key, data).map_err(|_| CipherError);
     let (cipher, context) = match mechanism {
-        CipherMechanism::AesGcm(_) | CipherMechanism::RsaPkcs | CipherMechanism::RsaOaep(_) => {
-            return encrypt_by_wrapping(mechanism, key, data);
+        CipherMechanism::AesGcm(gcm) => {
+            return wrap(WrapMechanism::AesGcm(gcm.clone()), WrappingKey::Aes(key));
+        }
+        CipherMechanism::RsaPkcs => return wrap(WrapMechanism::RsaPkcs, WrappingKey::RsaPublic(key)),
+        CipherMechanism::RsaOaep(hash) => {
+            return wrap(WrapMechanism::RsaOaep(*hash), WrappingKey::RsaPublic(key));
         }
         CipherMechanism::RsaRaw => {
             return Ok(WrappedBytes {
@@ -80,18 +82,14 @@ pub fn decrypt(
     encrypted: &WrappedBytes,
 ) -> Result<Zeroizing<Vec<u8>>, CipherError> {
     let cipher_key = || cipher_key(mechanism.key_type(), key);
+    let unwrap = |mechanism, key| wrapping::unwrap(&mechanism, key, encrypted).map_err(|_| CipherError);
     let (cipher, context) = match mechanism {
         CipherMechanism::AesGcm(gcm) => {
-            let mechanism = WrapMechanism::AesGcm(gcm.clone());
-            return wrapping::unwrap(&mechanism, WrappingKey::Aes(key), encrypted).map_err(|_| CipherError);
+            return unwrap(WrapMechanism::AesGcm(gcm.clone()), WrappingKey::Aes(key));
         }
-        CipherMechanism::RsaPkcs => {
-            return wrapping::unwrap(&WrapMechanism::RsaPkcs, WrappingKey::RsaPrivate(key), encrypted)
-                .map_err(|_| CipherError);
-        }
+        CipherMechanism::RsaPkcs => return unwrap(WrapMechanism::RsaPkcs, WrappingKey::RsaPrivate(key)),
         CipherMechanism::RsaOaep(hash) => {
-            return wrapping::unwrap(&WrapMechanism::RsaOaep(*hash), WrappingKey::RsaPrivate(key), encrypted)
-                .map_err(|_| CipherError);
+            return unwrap(WrapMechanism::RsaOaep(*hash), WrappingKey::RsaPrivate(key));
         }
         CipherMechanism::RsaRaw => {
             return raw::decrypt(key, &encrypted.bytes).map(Zeroizing::new).map_err(|_| CipherError);
@@ -142,41 +140,9 @@ pub fn verify(mechanism: MacMechanism, key: &[u8], data: &[u8], tag: &[u8]) -> R
     }
 }
 
-/// Encrypts with a mechanism that also wraps keys, by passing the data to `wrapping` in place of a key's value.
-fn encrypt_by_wrapping(
-    mechanism: &CipherMechanism,
-    key: &[u8],
-    data: &[u8],
-) -> Result<WrappedBytes, CipherError> {
-    let (mechanism, key) = match mechanism {
-        CipherMechanism::AesGcm(gcm) => (WrapMechanism::AesGcm(gcm.clone()), WrappingKey::Aes(key)),
-        CipherMechanism::RsaPkcs => (WrapMechanism::RsaPkcs, WrappingKey::RsaPublic(key)),
-        CipherMechanism::RsaOaep(hash) => (WrapMechanism::RsaOaep(*hash), WrappingKey::RsaPublic(key)),
-        CipherMechanism::AesEcb
-        | CipherMechanism::AesCbc(_)
-        | CipherMechanism::AesCtr(_)
-        | CipherMechanism::RsaRaw
-        | CipherMechanism::TripleDesEcb
-        | CipherMechanism::TripleDesCbc(_) => return Err(CipherError),
-    };
-    wrapping::wrap(&mechanism, key, data).map_err(|_| CipherError)
-}
-
 fn check_block_alignment(mechanism: &CipherMechanism, data: &[u8]) -> Result<(), CipherError> {
     let is_stream = matches!(mechanism, CipherMechanism::AesCtr(_));
     if is_stream || data.len().is_multiple_of(mechanism.block()) { Ok(()) } else { Err(CipherError) }
-}
-
-fn cipher_key(key_type: KeyType, key: &[u8]) -> Result<UnboundCipherKey, CipherError> {
-    let algorithm = match (key_type, key.len()) {
-        (KeyType::Aes, 16) => &AES_128,
-        (KeyType::Aes, 24) => &AES_192,
-        (KeyType::Aes, 32) => &AES_256,
-        #[expect(deprecated, reason = "AWS supports 3DES for old data")]
-        (KeyType::TripleDes, _) => &DES_EDE3_FOR_LEGACY_USE_ONLY,
-        _ => return Err(CipherError),
-    };
-    Ok(UnboundCipherKey::new(algorithm, key)?)
 }
 
 fn hmac_key(hash: Hash, key: &[u8]) -> hmac::Key {

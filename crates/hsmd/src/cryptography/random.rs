@@ -2,6 +2,7 @@
 
 use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::rand;
+use rsa::rand_core::utils::next_word_via_fill;
 use rsa::rand_core::{TryCryptoRng, TryRng};
 
 /// Adapts the aws-lc-rs generator to `rand_core`, so that all keys come from one source.
@@ -11,15 +12,11 @@ impl TryRng for Random {
     type Error = Unspecified;
 
     fn try_next_u32(&mut self) -> Result<u32, Unspecified> {
-        let mut bytes = [0; 4];
-        rand::fill(&mut bytes)?;
-        Ok(u32::from_ne_bytes(bytes))
+        next_word_via_fill(self)
     }
 
     fn try_next_u64(&mut self) -> Result<u64, Unspecified> {
-        let mut bytes = [0; 8];
-        rand::fill(&mut bytes)?;
-        Ok(u64::from_ne_bytes(bytes))
+        next_word_via_fill(self)
     }
 
     fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Unspecified> {

@@ -7,7 +7,7 @@ use dsa::{BoxedUint, Components, SigningKey, VerifyingKey};
 use pkcs8::spki::SubjectPublicKeyInfoRef;
 use pkcs8::{EncodePrivateKey, EncodePublicKey, PrivateKeyInfoRef};
 
-use super::plaintext::{default_attributes, pair_kcv};
+use super::plaintext::pair_defaults;
 use super::{InvalidKeyError, PlaintextKey, dsa_domain};
 use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
@@ -83,28 +83,23 @@ fn to_big_integer(number: UintRef<'_>) -> BoxedUint {
 
 fn private_key_of(key: &SigningKey) -> Result<PlaintextKey, InvalidKeyError> {
     let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
-    let attributes = Attributes { sign: true, ..pair_attributes(KeyClass::Private, key.verifying_key())? };
-    Ok(PlaintextKey::new(attributes, pkcs8.as_bytes()))
+    Ok(PlaintextKey::new(pair_attributes(KeyClass::Private, key.verifying_key())?, pkcs8.as_bytes()))
 }
 
 fn public_key_of(key: &VerifyingKey) -> Result<PlaintextKey, InvalidKeyError> {
     let spki = key.to_public_key_der().map_err(|_| InvalidKeyError)?;
-    Ok(PlaintextKey::new(
-        Attributes { verify: true, ..pair_attributes(KeyClass::Public, key)? },
-        spki.as_bytes(),
-    ))
+    Ok(PlaintextKey::new(pair_attributes(KeyClass::Public, key)?, spki.as_bytes()))
 }
 
-/// Returns the attributes that both keys of a pair share. AWS does not document them for DSA; as for an EC
+/// Returns the attributes of one key of a pair. AWS does not document them for DSA; as for an EC
 /// key, the public value is reported as the modulus.
 fn pair_attributes(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
     let spki = key.to_public_key_der().map_err(|_| InvalidKeyError)?;
     let bits = key.components().p().bit_width();
     Ok(Attributes {
         value_len: bits / 8,
-        kcv: pair_kcv(spki.as_bytes()),
         modulus: Some(key.y().to_be_bytes().into_vec()),
         modulus_bits: Some(bits),
-        ..default_attributes(class, KeyType::Dsa)
+        ..pair_defaults(class, KeyType::Dsa, spki.as_bytes())
     })
 }

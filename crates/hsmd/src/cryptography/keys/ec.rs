@@ -13,7 +13,7 @@ use der::Decode;
 use pkcs8::PrivateKeyInfoRef;
 use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 
-use super::plaintext::{default_attributes, pair_kcv};
+use super::plaintext::pair_defaults;
 use super::{InvalidKeyError, PlaintextKey, p224};
 use protocol::attribute::Attributes;
 use protocol::key::{Curve, KeyClass, KeyType};
@@ -152,13 +152,10 @@ fn both_p224_keys(key: &p224::Private) -> Result<[PlaintextKey; 2], InvalidKeyEr
 /// tuple describes. The public point is reported as the attribute `modulus`.
 fn key_of_pair(class: KeyClass, (curve, spki, point): (Curve, &[u8], &[u8]), value: &[u8]) -> PlaintextKey {
     let attributes = Attributes {
-        sign: class == KeyClass::Private,
-        verify: class == KeyClass::Public,
         value_len: curve.key_length(),
-        kcv: pair_kcv(spki),
         modulus: Some(point.to_vec()),
         modulus_bits: Some(curve.bits()),
-        ..default_attributes(class, KeyType::Ec)
+        ..pair_defaults(class, KeyType::Ec, spki)
     };
     PlaintextKey::new(attributes, value)
 }

@@ -8,7 +8,7 @@ use pkcs8::spki::{AlgorithmIdentifierRef, SubjectPublicKeyInfoRef};
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
-use super::plaintext::{default_attributes, pair_kcv};
+use super::plaintext::pair_defaults;
 use super::{InvalidKeyError, PlaintextKey};
 use protocol::attribute::{Attributes, ED25519_BITS};
 use protocol::key::{Curve, KeyClass, KeyType};
@@ -60,13 +60,11 @@ pub(in crate::cryptography) fn verifying_key(spki: &[u8]) -> Result<VerifyingKey
 fn private_key_of(key: &SigningKey) -> Result<PlaintextKey, InvalidKeyError> {
     let seed = Zeroizing::new(OctetStringRef::new(key.as_bytes())?.to_der()?);
     let pkcs8 = Zeroizing::new(PrivateKeyInfoRef::new(ALGORITHM, OctetStringRef::new(&seed)?).to_der()?);
-    let common = pair_attributes(KeyClass::Private, &key.verifying_key())?;
-    Ok(PlaintextKey::new(Attributes { sign: true, ..common }, &pkcs8))
+    Ok(PlaintextKey::new(pair_attributes(KeyClass::Private, &key.verifying_key())?, &pkcs8))
 }
 
 fn public_key_of(key: &VerifyingKey) -> Result<PlaintextKey, InvalidKeyError> {
-    let attributes = Attributes { verify: true, ..pair_attributes(KeyClass::Public, key)? };
-    Ok(PlaintextKey::new(attributes, &encode_spki(key)?))
+    Ok(PlaintextKey::new(pair_attributes(KeyClass::Public, key)?, &encode_spki(key)?))
 }
 
 fn encode_spki(key: &VerifyingKey) -> Result<Vec<u8>, InvalidKeyError> {
@@ -74,14 +72,13 @@ fn encode_spki(key: &VerifyingKey) -> Result<Vec<u8>, InvalidKeyError> {
     Ok(SubjectPublicKeyInfoRef { algorithm: ALGORITHM, subject_public_key }.to_der()?)
 }
 
-/// Returns the attributes that both keys of a pair share. As for other EC keys, the public point is reported as the
+/// Returns the attributes of one key of a pair. As for other EC keys, the public point is reported as the
 /// attribute `modulus`.
 fn pair_attributes(class: KeyClass, key: &VerifyingKey) -> Result<Attributes, InvalidKeyError> {
     Ok(Attributes {
         value_len: Curve::Ed25519.key_length(),
-        kcv: pair_kcv(&encode_spki(key)?),
         modulus: Some(key.as_bytes().to_vec()),
         modulus_bits: Some(ED25519_BITS),
-        ..default_attributes(class, KeyType::Ec)
+        ..pair_defaults(class, KeyType::Ec, &encode_spki(key)?)
     })
 }

@@ -2,7 +2,6 @@
 
 use crypto::oid::{DSA, EC, RSA};
 use der::{Decode, Encode};
-use pkcs8::spki::SubjectPublicKeyInfoRef;
 use pkcs8::{ObjectIdentifier, PrivateKeyInfoRef};
 use zeroize::Zeroizing;
 
@@ -25,9 +24,4 @@ pub(super) fn bare_private_key(pkcs8: &[u8]) -> Result<(KeyType, Zeroizing<Vec<u
     let key = PrivateKeyInfoRef::from_der(pkcs8)?;
     let bare = PrivateKeyInfoRef::new(key.algorithm, key.private_key).to_der()?;
     Ok((key_type_of(key.algorithm.oid)?, Zeroizing::new(bare)))
-}
-
-/// Parses a SubjectPublicKeyInfo. Trailing bytes are an error.
-pub(super) fn public_key(spki: &[u8]) -> Result<SubjectPublicKeyInfoRef<'_>, InvalidKeyError> {
-    Ok(SubjectPublicKeyInfoRef::from_der(spki)?)
 }

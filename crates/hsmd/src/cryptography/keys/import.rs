@@ -1,6 +1,8 @@
 //! Key import: validates and normalizes key values from outside the HSM.
 
 use aws_lc_rs::error::{KeyRejected, Unspecified};
+use der::Decode;
+use pkcs8::spki::SubjectPublicKeyInfoRef;
 
 use super::{PlaintextKey, dsa, ec, ed25519, encoding, rsa, symmetric};
 use protocol::key::{KeyClass, KeyType};
@@ -84,7 +86,7 @@ pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidK
 ///
 /// Fails if the bytes are not a valid key of a supported type.
 pub fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
-    let key = encoding::public_key(spki)?;
+    let key = SubjectPublicKeyInfoRef::from_der(spki)?;
     match encoding::key_type_of(key.algorithm.oid)? {
         KeyType::Rsa => rsa::public(spki),
         KeyType::Ec => ed25519::public(spki).or_else(|_| ec::public(spki, &key)),

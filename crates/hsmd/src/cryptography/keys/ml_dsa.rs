@@ -8,7 +8,7 @@ use ml_dsa::{Keypair, MlDsa44, MlDsa65, MlDsa87, MlDsaParams, SigningKey};
 use pkcs8::der::AnyRef;
 use zeroize::Zeroizing;
 
-use super::plaintext::{default_attributes, pair_kcv};
+use super::plaintext::pair_defaults;
 use super::{InvalidKeyError, PlaintextKey};
 use protocol::attribute::Attributes;
 use protocol::key::{KeyClass, KeyType, ParameterSet};
@@ -31,13 +31,8 @@ where
     let key = SigningKey::<P>::from_seed((&*seed).into());
     let pkcs8 = key.to_pkcs8_der().map_err(|_| InvalidKeyError)?;
     let spki = key.verifying_key().to_public_key_der().map_err(|_| InvalidKeyError)?;
-    let attributes = |class, value_len| Attributes {
-        value_len,
-        kcv: pair_kcv(spki.as_bytes()),
-        sign: class == KeyClass::Private,
-        verify: class == KeyClass::Public,
-        ..default_attributes(class, KeyType::MlDsa)
-    };
+    let attributes =
+        |class, value_len| Attributes { value_len, ..pair_defaults(class, KeyType::MlDsa, spki.as_bytes()) };
     let public = PlaintextKey::new(attributes(KeyClass::Public, set.public_key_bytes()), spki.as_bytes());
     let private = PlaintextKey::new(attributes(KeyClass::Private, set.private_key_bytes()), pkcs8.as_bytes());
     Ok([public.mark_generated(), private.mark_generated()])

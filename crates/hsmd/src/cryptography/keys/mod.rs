@@ -15,7 +15,7 @@ mod ml_dsa;
 pub(super) mod p224;
 mod plaintext;
 mod rsa;
-mod symmetric;
+pub(super) mod symmetric;
 
 pub use generate::{GenerateError, generate};
 pub(crate) use import::of_class;

@@ -65,8 +65,15 @@ pub(super) fn default_attributes(class: KeyClass, key_type: KeyType) -> Attribut
     }
 }
 
-/// Returns the key check value (KCV) that both keys of a pair have: the first three bytes of the SHA-1 of the public
-/// key in DER, as `openssl pkey -pubout -outform DER` writes it.
-pub(super) fn pair_kcv(spki: &[u8]) -> Option<[u8; 3]> {
-    digest(&SHA1_FOR_LEGACY_USE_ONLY, spki).as_ref().first_chunk::<3>().copied()
+/// Returns the default attributes of one key of a pair: a private key may sign, and a public key may verify.
+///
+/// Both keys have the same key check value (KCV): the first three bytes of the SHA-1 of `spki`, the public key in DER,
+/// as `openssl pkey -pubout -outform DER` writes it.
+pub(super) fn pair_defaults(class: KeyClass, key_type: KeyType, spki: &[u8]) -> Attributes {
+    Attributes {
+        sign: class == KeyClass::Private,
+        verify: class == KeyClass::Public,
+        kcv: digest(&SHA1_FOR_LEGACY_USE_ONLY, spki).as_ref().first_chunk::<3>().copied(),
+        ..default_attributes(class, key_type)
+    }
 }

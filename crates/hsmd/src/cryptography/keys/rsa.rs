@@ -8,7 +8,7 @@ use aws_lc_rs::rsa::{KeyPair, KeySize, PublicKey};
 use aws_lc_rs::signature::KeyPair as _;
 use pkcs8::EncodePrivateKey;
 
-use super::plaintext::{default_attributes, pair_kcv};
+use super::plaintext::pair_defaults;
 use super::{InvalidKeyError, PlaintextKey};
 use crate::cryptography::random::Random;
 use protocol::attribute::Attributes;
@@ -61,16 +61,16 @@ pub(super) fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
 fn private_key_of(pair: &KeyPair) -> Result<PlaintextKey, InvalidKeyError> {
     let pkcs8 = AsDer::<Pkcs8V1Der<'_>>::as_der(pair)?;
     let common = pair_attributes(KeyClass::Private, pair.public_key())?;
-    Ok(PlaintextKey::new(Attributes { decrypt: true, unwrap: true, sign: true, ..common }, pkcs8.as_ref()))
+    Ok(PlaintextKey::new(Attributes { decrypt: true, unwrap: true, ..common }, pkcs8.as_ref()))
 }
 
 fn public_key_of(key: &PublicKey) -> Result<PlaintextKey, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
     let common = pair_attributes(KeyClass::Public, key)?;
-    Ok(PlaintextKey::new(Attributes { encrypt: true, wrap: true, verify: true, ..common }, spki.as_ref()))
+    Ok(PlaintextKey::new(Attributes { encrypt: true, wrap: true, ..common }, spki.as_ref()))
 }
 
-/// Returns the attributes that both keys of a pair share. Fails if the modulus or exponent is out of range.
+/// Returns the basic attributes of one key of a pair. Fails if the modulus or exponent is out of range.
 fn pair_attributes(class: KeyClass, key: &PublicKey) -> Result<Attributes, InvalidKeyError> {
     let spki = AsDer::<PublicKeyX509Der<'_>>::as_der(key)?;
     let modulus = key.modulus();
@@ -84,11 +84,10 @@ fn pair_attributes(class: KeyClass, key: &PublicKey) -> Result<Attributes, Inval
     Ok(Attributes {
         // AWS reports twice the length of the modulus in bytes: 512 for a 2048-bit key.
         value_len: bits / 4,
-        kcv: pair_kcv(spki.as_ref()),
         modulus: Some(modulus.to_vec()),
         modulus_bits: Some(bits),
         public_exponent: Some(exponent.to_vec()),
-        ..default_attributes(class, KeyType::Rsa)
+        ..pair_defaults(class, KeyType::Rsa, spki.as_ref())
     })
 }
 

@@ -1,6 +1,7 @@
 //! Generates and imports secret keys: AES, 3DES and generic secrets.
 
 use aws_lc_rs::cipher::{self, AES_128, AES_192, AES_256, EncryptingKey, UnboundCipherKey};
+use aws_lc_rs::error::Unspecified;
 use aws_lc_rs::rand;
 use zeroize::Zeroizing;
 
@@ -44,6 +45,22 @@ pub(super) fn key(key_type: KeyType, value: &[u8]) -> Result<PlaintextKey, Inval
     Ok(PlaintextKey::new(attributes, value))
 }
 
+/// Prepares the value of an AES or 3DES key for encryption or decryption.
+pub(in crate::cryptography) fn cipher_key(
+    key_type: KeyType,
+    value: &[u8],
+) -> Result<UnboundCipherKey, Unspecified> {
+    let algorithm = match (key_type, value.len()) {
+        (KeyType::Aes, 16) => &AES_128,
+        (KeyType::Aes, 24) => &AES_192,
+        (KeyType::Aes, 32) => &AES_256,
+        #[expect(deprecated, reason = "AWS supports 3DES for old data")]
+        (KeyType::TripleDes, _) => &cipher::DES_EDE3_FOR_LEGACY_USE_ONLY,
+        _ => return Err(Unspecified),
+    };
+    UnboundCipherKey::new(algorithm, value)
+}
+
 /// Sets the lowest bit of a DES key byte so that the number of ones is odd.
 fn set_odd_parity(byte: &mut u8) {
     let high = *byte & 0xfe;
@@ -62,17 +79,11 @@ fn is_valid_length(key_type: KeyType, bytes: usize) -> bool {
 /// Returns the key check value: the first three bytes of an encrypted block of zeros. A generic secret has
 /// none.
 fn kcv(key_type: KeyType, value: &[u8]) -> Result<Option<[u8; 3]>, InvalidKeyError> {
-    let algorithm = match (key_type, value.len()) {
-        (KeyType::Aes, 16) => &AES_128,
-        (KeyType::Aes, 24) => &AES_192,
-        (KeyType::Aes, _) => &AES_256,
-        #[expect(deprecated, reason = "the check value of a 3DES key is defined with 3DES")]
-        (KeyType::TripleDes, _) => &cipher::DES_EDE3_FOR_LEGACY_USE_ONLY,
-        (KeyType::GenericSecret | KeyType::Rsa | KeyType::Ec | KeyType::Dsa | KeyType::MlDsa, _) => {
-            return Ok(None);
-        }
-    };
-    let mut zeros = vec![0; algorithm.block_len()];
-    EncryptingKey::ecb(UnboundCipherKey::new(algorithm, value)?)?.encrypt(&mut zeros)?;
+    if key_type == KeyType::GenericSecret {
+        return Ok(None);
+    }
+    let key = cipher_key(key_type, value)?;
+    let mut zeros = vec![0; key.algorithm().block_len()];
+    EncryptingKey::ecb(key)?.encrypt(&mut zeros)?;
     Ok(zeros.first_chunk::<3>().copied())
 }

@@ -94,7 +94,9 @@ pub(super) fn verify_pkcs1(
         Hash::Sha384 => &RSA_PKCS1_2048_8192_SHA384,
         Hash::Sha512 => &RSA_PKCS1_2048_8192_SHA512,
     };
-    verify_with_aws_lc(spki, scheme, hash_algorithm, (hash, signature))
+    let key = ParsedPublicKey::new(scheme, spki).map_err(|_| SignError)?;
+    let hash = digest::Digest::import_less_safe(hash, algorithm(hash_algorithm)).map_err(|_| SignError)?;
+    key.verify_digest_sig(&hash, signature).map_err(|_| VerifyError::Wrong)
 }
 
 pub(super) fn verify_pss(
@@ -138,17 +140,6 @@ fn sign_with_rsa_crate(
 ) -> Result<Vec<u8>, SignError> {
     let key = PrivateKey::from_pkcs8_der(pkcs8).map_err(|_| SignError)?;
     key.sign_with_rng(&mut Random, scheme, hash).map_err(|_| SignError)
-}
-
-fn verify_with_aws_lc(
-    spki: &[u8],
-    scheme: &'static RsaParameters,
-    hash_algorithm: Hash,
-    (hash, signature): (&[u8], &[u8]),
-) -> Result<(), VerifyError> {
-    let key = ParsedPublicKey::new(scheme, spki).map_err(|_| SignError)?;
-    let hash = digest::Digest::import_less_safe(hash, algorithm(hash_algorithm)).map_err(|_| SignError)?;
-    key.verify_digest_sig(&hash, signature).map_err(|_| VerifyError::Wrong)
 }
 
 fn verify_with_rsa_crate(
