@@ -6,6 +6,8 @@
 use std::path::{Path, PathBuf};
 use std::{io, vec};
 
+use serde::de::DeserializeOwned;
+
 use crate::serving::control::{self, ControlRequest};
 use crate::storage::directory::{DirectoryError, HsmDirectory, hsm_directories};
 use crate::storage::store::audit::{AuditPart, PruneError};
@@ -73,7 +75,9 @@ impl Log {
             return Err(DirectoryError::Cluster(directory.to_owned()).into());
         }
         let directory = directory.to_owned();
-        if let Some(AuditPart { pruned, .. }) = request_records(&directory, AFTER_ALL_RECORDS)? {
+        if let Some(AuditPart { pruned, .. }) =
+            request(&directory, &ControlRequest::AuditPart(AFTER_ALL_RECORDS))?
+        {
             return Ok(Self { directory, source: Source::Running, pruned });
         }
         let HsmDirectory { store, hsm, .. } = HsmDirectory::open_to_read(&directory)?;
@@ -122,7 +126,7 @@ impl Log {
     /// Requests the records after a sequence number. An empty part means the end of the log, so this fails if the
     /// records are unavailable for any other reason.
     fn part_of_running_hsm(&self, after: u64) -> Result<AuditPart, LogError> {
-        let cause = match request_records(&self.directory, after)? {
+        let cause = match request::<AuditPart>(&self.directory, &ControlRequest::AuditPart(after))? {
             None => "the HSM stopped",
             Some(part) if part.pruned.sequence > after => "records were pruned",
             Some(part) => return Ok(part),
@@ -188,25 +192,17 @@ impl Records {
 /// Fails if the segment is from another log, if earlier records were neither exported nor pruned, or if the
 /// log cannot be written.
 pub fn prune(directory: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), LogError> {
-    let response =
-        control::request::<Result<(), String>>(directory, &ControlRequest::Prune(from.clone(), to.clone()));
-    let directory = directory.to_owned();
-    match response.map_err(|error| LogError::Running(directory.clone(), error))? {
-        Some(pruned) => pruned.map_err(|error| LogError::Refused(directory, error)),
-        None => {
-            // The HSM is not running.
-            let mut store = HsmDirectory::open(&directory)?.store;
-            store.prune(from, to).map_err(|error| LogError::NotPruned(directory, error))
-        }
+    if request::<()>(directory, &ControlRequest::Prune(from.clone(), to.clone()))?.is_some() {
+        return Ok(());
     }
+    // The HSM is not running.
+    let mut store = HsmDirectory::open(directory)?.store;
+    store.prune(from, to).map_err(|error| LogError::NotPruned(directory.to_owned(), error))
 }
 
-/// Requests records from a running HSM. Returns `None` if the HSM is not running.
-fn request_records(directory: &Path, after: u64) -> Result<Option<AuditPart>, LogError> {
-    let response =
-        control::request::<Result<AuditPart, String>>(directory, &ControlRequest::AuditPart(after));
-    match response.map_err(|error| LogError::Running(directory.to_owned(), error))? {
-        Some(part) => part.map(Some).map_err(|error| LogError::Refused(directory.to_owned(), error)),
-        None => Ok(None),
-    }
+/// Sends a request that the HSM may refuse. Returns `None` if the HSM is not running.
+fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) -> Result<Option<T>, LogError> {
+    let response = control::request::<Result<T, String>>(directory, request);
+    let response = response.map_err(|error| LogError::Running(directory.to_owned(), error))?;
+    response.transpose().map_err(|reason| LogError::Refused(directory.to_owned(), reason))
 }

@@ -2,7 +2,6 @@
 //! fault that the test has planned.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use rustls::pki_types::ServerName;
@@ -17,8 +16,8 @@ use wire::frame::{self, Frames, MAX_BATCH_CALL, MAX_RESPONSE, frames};
 use wire::verifier::{Trust, client_config};
 
 /// Relays frames until either side closes. An error ends only this connection.
-pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Option<()> {
-    let _open = OpenGuard::count(&plan.open_connections);
+pub(super) async fn serve(tcp: TcpStream, tls: &TlsAcceptor, plan: &Plan) -> Option<()> {
+    let _open = plan.open_connections.token();
     tcp.set_nodelay(true).ok()?;
     let mut client = frames(tls.accept(tcp).await.ok()?, MAX_BATCH_CALL);
     let hsm = plan.hsm;
@@ -33,22 +32,6 @@ pub(super) async fn serve(tcp: TcpStream, tls: TlsAcceptor, plan: &Plan) -> Opti
     client.send(welcome).await.ok()?;
     while let Some(()) = relay_one(&mut client, &mut hsm, plan).await {}
     Some(())
-}
-
-/// A guard that counts a connection as open until it is dropped.
-struct OpenGuard<'a>(&'a AtomicUsize);
-
-impl<'a> OpenGuard<'a> {
-    fn count(open: &'a AtomicUsize) -> Self {
-        open.fetch_add(1, Ordering::SeqCst);
-        Self(open)
-    }
-}
-
-impl Drop for OpenGuard<'_> {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::SeqCst);
-    }
 }
 
 /// Relays one request and its response. Returns `None` to close the connection.

@@ -170,7 +170,9 @@ impl Injector {
 
     fn send(&self, request: FaultRequest) -> Result<Vec<FaultId>, InjectError> {
         let response = match &self.0 {
-            Route::Socket(directory) => send_control(directory, &ControlRequest::Fault(request))?,
+            Route::Socket(directory) => control::request(directory, &ControlRequest::Fault(request))
+                .map_err(|error| InjectError::Control(directory.clone(), error))?
+                .ok_or_else(|| InjectError::NotRunning(directory.clone()))?,
             // The caller may be inside a runtime, where `block_on` would panic, so another thread waits for the result.
             Route::Local(hsm, runtime) => {
                 thread::scope(|scope| scope.spawn(|| runtime.block_on(execute(hsm, request))).join())
@@ -179,13 +181,4 @@ impl Injector {
         };
         response.map_err(InjectError::Refused)
     }
-}
-
-fn send_control<T: serde::de::DeserializeOwned>(
-    directory: &Path,
-    request: &ControlRequest,
-) -> Result<T, InjectError> {
-    control::request(directory, request)
-        .map_err(|error| InjectError::Control(directory.to_owned(), error))?
-        .ok_or_else(|| InjectError::NotRunning(directory.to_owned()))
 }

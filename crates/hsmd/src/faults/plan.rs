@@ -1,11 +1,12 @@
 //! The state that a [`Relay`](super::Relay), the proxy that injects faults, shares with its connections.
 
 use std::net::SocketAddr;
-use std::sync::atomic::AtomicUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::task::JoinHandle;
+use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
 
 use super::fault::{ConnectionFault, Fault};
 use crate::serving::server::ClosedPort;
@@ -14,13 +15,17 @@ use crate::serving::server::ClosedPort;
 pub(super) struct Plan {
     /// The address to which connections are relayed.
     pub(super) hsm: SocketAddr,
+    pub(super) tls: TlsAcceptor,
+    /// Presents a self-signed certificate, for [`ConnectionFault::WrongCertificate`].
+    pub(super) wrong_tls: TlsAcceptor,
     state: Mutex<State>,
-    pub(super) open_connections: AtomicUsize,
+    pub(super) open_connections: TaskTracker,
     /// Serializes stopping and restarting the listener: the address is free only once the previous listener
     /// is gone.
     pub(super) listener_lock: tokio::sync::Mutex<()>,
 }
 
+#[derive(Default)]
 pub(super) struct State {
     pub(super) connection_fault: ConnectionFault,
     /// The number of requests that are still to be served normally, and the fault that follows them.
@@ -35,18 +40,13 @@ pub(super) struct State {
 
 impl Plan {
     /// Creates a plan with no fault and no listener.
-    pub(super) fn new(hsm: SocketAddr) -> Self {
-        let state = State {
-            connection_fault: ConnectionFault::Open,
-            fault: None,
-            listening: None,
-            closed_port: None,
-            hang_up: CancellationToken::new(),
-        };
+    pub(super) fn new(hsm: SocketAddr, tls: TlsAcceptor, wrong_tls: TlsAcceptor) -> Self {
         Self {
             hsm,
-            state: Mutex::new(state),
-            open_connections: AtomicUsize::new(0),
+            tls,
+            wrong_tls,
+            state: Mutex::default(),
+            open_connections: TaskTracker::new(),
             listener_lock: tokio::sync::Mutex::default(),
         }
     }
@@ -72,12 +72,7 @@ impl Plan {
 
     /// Takes the pending fault if no more requests are to be served before it, and it matches `wanted`.
     pub(super) fn take_due(&self, wanted: impl Fn(Fault) -> bool) -> Option<Fault> {
-        let mut state = self.state();
-        let (0, fault) = state.fault? else { return None };
-        if !wanted(fault) {
-            return None;
-        }
-        state.fault = None;
+        let (_, fault) = self.state().fault.take_if(|(calls, fault)| *calls == 0 && wanted(*fault))?;
         Some(fault)
     }
 

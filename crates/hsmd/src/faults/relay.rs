@@ -5,7 +5,6 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt;
@@ -30,9 +29,6 @@ pub struct Relay {
     /// The address that the relay listens on.
     pub address: SocketAddr,
     plan: Arc<Plan>,
-    tls: TlsAcceptor,
-    /// Presents a self-signed certificate, for [`ConnectionFault::WrongCertificate`].
-    wrong_tls: TlsAcceptor,
 }
 
 /// An error from starting a relay.
@@ -79,7 +75,7 @@ impl Relay {
         let unusable = |error| RelayError::Listen(listen, error);
         let listener = server::listen(listen).map_err(unusable)?;
         let address = listener.local_addr().map_err(unusable)?;
-        let relay = Self { address, plan: Arc::new(Plan::new(hsm)), tls, wrong_tls: untrusted_tls()? };
+        let relay = Self { address, plan: Arc::new(Plan::new(hsm, tls, untrusted_tls()?)) };
         relay.start_accepting(listener, &mut relay.plan.state());
         Ok(relay)
     }
@@ -114,7 +110,7 @@ impl Relay {
 
     /// Waits until all relayed connections are closed, and the clients' runtime has noticed.
     pub async fn emptied(&self) {
-        while self.plan.open_connections.load(Ordering::SeqCst) > 0 {
+        while !self.plan.open_connections.is_empty() {
             sleep(Duration::from_millis(5)).await;
         }
         // The runtime notices closed connections in the order in which they were closed. So open one more connection,
@@ -143,12 +139,7 @@ impl Relay {
 
     fn start_accepting(&self, listener: TcpListener, state: &mut State) {
         let stop = CancellationToken::new();
-        let accepting = accept_all(
-            listener,
-            Arc::clone(&self.plan),
-            (self.tls.clone(), self.wrong_tls.clone()),
-            stop.clone(),
-        );
+        let accepting = accept_all(listener, Arc::clone(&self.plan), stop.clone());
         let address = self.address;
         let task = tokio::spawn(async move {
             accepting.await;
@@ -168,33 +159,22 @@ impl Drop for Relay {
     }
 }
 
-async fn accept_all(
-    listener: TcpListener,
-    plan: Arc<Plan>,
-    (tls, wrong_tls): (TlsAcceptor, TlsAcceptor),
-    stop: CancellationToken,
-) {
+async fn accept_all(listener: TcpListener, plan: Arc<Plan>, stop: CancellationToken) {
     while let Some((tcp, _)) = server::accept(&listener, &stop).await {
         let (connection_fault, hang_up) = {
             let state = plan.state();
             (state.connection_fault, state.hang_up.clone())
         };
-        let connection =
-            connection(tcp, connection_fault, Arc::clone(&plan), (tls.clone(), wrong_tls.clone()));
+        let connection = connection(tcp, connection_fault, Arc::clone(&plan));
         tokio::spawn(hang_up.run_until_cancelled_owned(connection));
     }
     server::close(listener);
 }
 
-async fn connection(
-    tcp: TcpStream,
-    connection_fault: ConnectionFault,
-    plan: Arc<Plan>,
-    (tls, wrong_tls): (TlsAcceptor, TlsAcceptor),
-) {
+async fn connection(tcp: TcpStream, connection_fault: ConnectionFault, plan: Arc<Plan>) {
     match connection_fault {
-        ConnectionFault::Open => drop(serve(tcp, tls, &plan).await),
-        ConnectionFault::WrongCertificate => drop(serve(tcp, wrong_tls, &plan).await),
+        ConnectionFault::Open => drop(serve(tcp, &plan.tls, &plan).await),
+        ConnectionFault::WrongCertificate => drop(serve(tcp, &plan.wrong_tls, &plan).await),
         ConnectionFault::StallsInHandshake => sleep(STALL).await,
         ConnectionFault::SpeaksNoTls => send_ssh_banner(tcp).await,
         // The connection was accepted just before the listener closed.

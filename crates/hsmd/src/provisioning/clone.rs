@@ -9,12 +9,12 @@ use std::path::Path;
 use super::backup::{Backup, SHARED};
 use super::client_ca;
 use super::client_files::write_configs;
-use super::init::{InitError, MAX_NODES, Names, NewCluster, Options, identity, members};
+use super::init::{InitError, MAX_NODES, Names, NewCluster, Options, identity, members, write_certificates};
 use super::pki::{Hardware, ManufacturerPki};
 use crate::engine::clock::Clock;
-use crate::storage::directory::{CA, HARDWARE, HARDWARE_SIGNED, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE};
+use crate::storage::directory::{CA, MASTER, SETTINGS, STORE};
 use crate::storage::private_files::{
-    Durability, WriteError, create_directory_as, create_subdirectory, write, write_json,
+    Durability, create_directory_as, create_subdirectory, write, write_json,
 };
 use crate::storage::settings::Settings;
 use crate::storage::store::Store;
@@ -192,14 +192,4 @@ fn create_store(directory: &Path, backup: &Backup, copy: impl FnOnce(&Hsm) -> Hs
     let first_record = AuditRecord::first(Clock::default().now()).into();
     hsm.apply(&first_record);
     Ok(Store::create_unsynced_from(&directory.join(STORE), &hsm, &first_record)?)
-}
-
-fn write_certificates(
-    directory: &Path,
-    manufacturer: &ManufacturerPki,
-    hardware: &Hardware,
-) -> Result<(), WriteError> {
-    write(&directory.join(MANUFACTURER_ROOT), manufacturer.root.as_bytes())?;
-    write(&directory.join(HARDWARE), hardware.certificate.as_bytes())?;
-    write(&directory.join(HARDWARE_SIGNED), hardware.cluster.as_bytes())
 }

@@ -7,7 +7,7 @@ use aws_lc_rs::digest::{SHA256, digest};
 use aws_lc_rs::rand;
 
 use super::client_files::write_configs;
-use super::pki::{CaChoice, ClusterPki, Hardware, OwnerPki};
+use super::pki::{CaChoice, ClusterPki, Hardware, ManufacturerPki, OwnerPki};
 use crate::engine::clock::Clock;
 use crate::storage::directory::{
     CA, CERTIFICATE, CSR, FAMILY, HARDWARE, HARDWARE_SIGNED, KEY, MANUFACTURER_ROOT, MASTER, SETTINGS, STORE,
@@ -133,7 +133,7 @@ pub fn cluster(dir: &Path, new: &NewCluster, options: &Options) -> Result<Option
 
     create_directory_as(options.durability, dir, |staging, destination| {
         let family = new_family()?;
-        for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.hardware) {
+        for ((member, identity), hardware) in members.iter().zip(&hsms).zip(&pki.manufacturer.hardware) {
             let directory = staging.join(format!("hsm{}", member.node_id));
             create_subdirectory(&directory)?;
             let hsm = NewHsm {
@@ -172,7 +172,8 @@ pub fn hsm(dir: &Path, listen: SocketAddr, node_id: u32, password_hash: HashCost
     let pki = make_pki(std::slice::from_ref(&identity), CaChoice::MadeHere)?;
 
     create_directory(dir, |staging, destination| {
-        if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.hardware.first(), &pki.owner) {
+        if let (Some(hardware), OwnerPki::Ca { ca_key, .. }) = (pki.manufacturer.hardware.first(), &pki.owner)
+        {
             let hsm = NewHsm { listen, identity: &identity, hardware, cluster_type: None };
             fill(staging, &hsm, &members, password_hash, &pki, &new_family()?)?;
             write_ca_key(staging, ca_key)?;
@@ -224,9 +225,7 @@ pub(super) fn fill(
     let settings = Settings::new(hsm.listen, members.to_vec(), password_hash);
     write_json(&directory.join(SETTINGS), &settings)?;
     write(&directory.join(KEY), pki.key.as_bytes())?;
-    write(&directory.join(MANUFACTURER_ROOT), pki.manufacturer_root.as_bytes())?;
-    write(&directory.join(HARDWARE), hsm.hardware.certificate.as_bytes())?;
-    write(&directory.join(HARDWARE_SIGNED), hsm.hardware.cluster.as_bytes())?;
+    write_certificates(directory, &pki.manufacturer, hsm.hardware)?;
     match &pki.owner {
         OwnerPki::Ca { ca, certificate, .. } => {
             write(&directory.join(CERTIFICATE), certificate.as_bytes())?;
@@ -243,6 +242,17 @@ pub(super) fn fill(
     history.extend(hsm.cluster_type.map(Event::TypeSet));
     history.push(AuditRecord::first(Clock::default().now()).into());
     Ok(Store::create_unsynced(&store, &history)?)
+}
+
+/// Writes the manufacturer's certificates of one HSM.
+pub(super) fn write_certificates(
+    directory: &Path,
+    manufacturer: &ManufacturerPki,
+    hardware: &Hardware,
+) -> Result<(), WriteError> {
+    write(&directory.join(MANUFACTURER_ROOT), manufacturer.root.as_bytes())?;
+    write(&directory.join(HARDWARE), hardware.certificate.as_bytes())?;
+    write(&directory.join(HARDWARE_SIGNED), hardware.cluster.as_bytes())
 }
 
 /// Returns the events that create an HSM and its default users.
@@ -326,8 +336,8 @@ const CSR_SUFFIX: &str = "ClusterCsr.csr";
 fn write_for_owner(staging: &Path, hsms: &[Identity], csr: &str, pki: &ClusterPki) -> Result<(), InitError> {
     let file = |name| staging.join(file_for_owner(hsms, name));
     write(&file(CSR_SUFFIX), csr.as_bytes())?;
-    write(&file("ManufacturerRootCertificate.crt"), pki.manufacturer_root.as_bytes())?;
-    if let Some(hardware) = pki.hardware.first() {
+    write(&file("ManufacturerRootCertificate.crt"), pki.manufacturer.root.as_bytes())?;
+    if let Some(hardware) = pki.manufacturer.hardware.first() {
         write(&file("ManufacturerHardwareCertificate.crt"), hardware.certificate.as_bytes())?;
         write(&file("HsmCertificate.crt"), hardware.cluster.as_bytes())?;
     }

@@ -28,7 +28,7 @@ pub fn first(
     let listen = listen_address(member)?;
     let pki = make_pki(std::slice::from_ref(identity), CaChoice::SignsCsr)?;
     create_directory(dir, |staging, _| {
-        let Some(hardware) = pki.hardware.first() else { return Ok(()) };
+        let Some(hardware) = pki.manufacturer.hardware.first() else { return Ok(()) };
         let hsm = NewHsm { listen, identity, hardware, cluster_type: None };
         fill(staging, &hsm, std::slice::from_ref(member), password_hash, &pki, &new_family()?)
     })

@@ -21,9 +21,7 @@ use wire::certificate::SUBJECT;
 pub(super) struct ClusterPki {
     /// The private key that all HSMs of the cluster share.
     pub(super) key: String,
-    pub(super) manufacturer_root: String,
-    /// The certificates of each HSM, in order.
-    pub(super) hardware: Vec<Hardware>,
+    pub(super) manufacturer: ManufacturerPki,
     pub(super) owner: OwnerPki,
 }
 
@@ -70,12 +68,8 @@ impl ClusterPki {
         let first_hsm_id = hsms.first().map_or("", |first| &first.hsm_id);
         let key = cluster_key(ca_choice)?;
         let manufacturer = ManufacturerPki::sign(hsms, &key)?;
-        Ok(Self {
-            key: key.serialize_pem(),
-            manufacturer_root: manufacturer.root,
-            hardware: manufacturer.hardware,
-            owner: OwnerPki::generate(first_hsm_id, &key, ca_choice)?,
-        })
+        let owner = OwnerPki::generate(first_hsm_id, &key, ca_choice)?;
+        Ok(Self { key: key.serialize_pem(), manufacturer, owner })
     }
 }
 

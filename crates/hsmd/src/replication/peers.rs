@@ -13,6 +13,7 @@ use protocol::key::KeyHandle;
 use protocol::search::KeyRef;
 
 /// The state of all other members.
+#[derive(Default)]
 pub struct PeerTable {
     /// The cached view of this HSM's own keys.
     pub(super) view: Option<Arc<View>>,
@@ -95,13 +96,7 @@ pub struct ReplicationStats {
 
 impl PeerTable {
     pub(super) fn new(others: impl Iterator<Item = u32>) -> Self {
-        Self {
-            view: None,
-            last_view_number: 0,
-            members: others.map(|other| (other, Peer::default())).collect(),
-            hints: BTreeSet::new(),
-            replicated_keys: 0,
-        }
+        Self { members: others.map(|other| (other, Peer::default())).collect(), ..Self::default() }
     }
 
     /// Returns the statistics for monitoring.

@@ -33,30 +33,26 @@ pub(crate) async fn admit_peer(
     frames.set_limit(MAX_HELLO);
     let Some(frame) = frames.next().await else { return Ok(None) };
     let proof: Proof = frame::decode(&frame?).map_err(invalid_data)?;
-    let (response, member) = authenticate(frames, replica, proof).await;
+    let response = authenticate(frames, replica, proof).await;
     frames.send(frame::encode(&response).map_err(invalid_data)?).await?;
     frames.set_limit(MAX_RESPONSE);
-    Ok(member)
+    Ok(response.is_ok().then_some(AuthenticatedPeer(())))
 }
 
 /// A caller that has proved to be a member.
 pub(crate) struct AuthenticatedPeer(());
 
-/// Verifies a caller's proof. Returns the response to send, and the caller if it is accepted.
-async fn authenticate(
-    frames: &mut Connection,
-    replica: &Replica,
-    proof: Proof,
-) -> (ProofResponse, Option<AuthenticatedPeer>) {
-    let Some(group) = replica.replication.peer_group() else { return (Err(PeerRejectedError::Off), None) };
+/// Verifies a caller's proof, and returns the response to send.
+async fn authenticate(frames: &mut Connection, replica: &Replica, proof: Proof) -> ProofResponse {
+    let group = replica.replication.peer_group().ok_or(PeerRejectedError::Off)?;
     let (_, tls) = frames.get_mut().get_ref();
     let exporter = tls.export_keying_material([0; 32], EXPORTER, None);
     if !exporter.is_ok_and(|exporter| group.membership.accepts(&proof, &exporter)) {
-        return (Err(PeerRejectedError::NotAMember), None);
+        return Err(PeerRejectedError::NotAMember);
     }
-    let Some(view) = group.view(&replica.engine).await else { return (Err(PeerRejectedError::Off), None) };
+    let view = group.view(&replica.engine).await.ok_or(PeerRejectedError::Off)?;
     group.record_call(&proof.info, &view);
-    (Ok(group.membership.info(view.root)), Some(AuthenticatedPeer(())))
+    Ok(group.membership.info(view.root))
 }
 
 /// Serves the requests of a member until it disconnects.

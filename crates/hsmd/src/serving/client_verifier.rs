@@ -19,10 +19,10 @@ use wire::certificate::{is_trusted_version_1, is_version_1};
 /// Accepts certificates issued by the CA in the settings, or by a trust anchor that a crypto officer has registered.
 /// Registered anchors can change while the HSM runs, so each handshake reads them again.
 pub(super) struct ClientVerifier {
-    registered: TrustedClients,
+    pub(super) registered: TrustedClients,
     /// The CAs in the settings. If there are any, a client certificate is required.
-    configured: Option<ClientCas>,
-    provider: Arc<CryptoProvider>,
+    pub(super) configured: Option<ClientCas>,
+    pub(super) provider: Arc<CryptoProvider>,
 }
 
 /// The CAs in the file that the setting `client_ca` names.
@@ -32,14 +32,6 @@ pub(super) struct ClientCas {
 }
 
 impl ClientVerifier {
-    pub(super) fn new(
-        registered: TrustedClients,
-        configured: Option<ClientCas>,
-        provider: Arc<CryptoProvider>,
-    ) -> Self {
-        Self { registered, configured, provider }
-    }
-
     fn registered_verifier(&self) -> Result<Arc<dyn ClientCertVerifier>, Error> {
         let mut roots = RootCertStore::empty();
         for anchor in self.registered.now().trust_anchors {

@@ -4,7 +4,7 @@
 //! directory's owner can reach.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -74,45 +74,21 @@ pub struct Activity {
 /// How long a client waits for a response.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A listening control socket. Dropping it removes its file.
-pub struct Control {
-    socket: Socket,
-    /// The running HSM, for the requests that need more than its engine. Empty until `with_hsm` sets it.
-    hsm: Weak<Shared>,
+/// Listens in the directory of an HSM whose store this process has open. Returns a future that serves requests until
+/// `stop`. Dropping that future removes the socket's file.
+pub(super) fn serve(
+    directory: &Path,
+    hsm: &Arc<Shared>,
     daemon: Option<Daemon>,
-    directory: PathBuf,
-}
-
-impl Control {
-    /// Listens in the directory of an HSM whose store this process has open.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the socket cannot be created.
-    pub fn listen(directory: &Path) -> io::Result<Self> {
-        Socket::listen(directory).map(|socket| Self {
-            socket,
-            hsm: Weak::new(),
-            daemon: None,
-            directory: directory.to_owned(),
-        })
-    }
-
-    pub(super) fn with_hsm(self, hsm: &Arc<Shared>, daemon: Option<Daemon>) -> Self {
-        Self { hsm: Arc::downgrade(hsm), daemon, ..self }
-    }
-
-    /// Serves requests until `stop`.
-    pub async fn serve(self, engine: Engine, stop: CancellationToken) {
-        let handler = move |request| {
-            let engine = engine.clone();
-            let hsm = self.hsm.clone();
-            let directory = self.directory.clone();
-            let daemon = self.daemon.clone();
-            async move { handle(request, &engine, &hsm, daemon.as_ref(), &directory).await }
-        };
-        self.socket.respond(handler, stop).await;
-    }
+    stop: CancellationToken,
+) -> io::Result<impl Future<Output = ()> + use<>> {
+    let socket = Socket::listen(directory)?;
+    let context = (hsm.engine.clone(), Arc::downgrade(hsm), daemon, directory.to_owned());
+    let handler = move |request| {
+        let (engine, hsm, daemon, directory) = context.clone();
+        async move { handle(request, &engine, &hsm, daemon.as_ref(), &directory).await }
+    };
+    Ok(socket.respond(handler, stop))
 }
 
 /// Executes a request, and returns the encoded response. Returns `None` if the HSM is stopping.

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::task;
 use tokio_util::sync::CancellationToken;
 
-use super::control::Control;
+use super::control;
 use super::daemon::Daemon;
 use super::gate::Gate;
 use super::requests::Requests;
@@ -328,14 +328,15 @@ fn serve_control_socket(
         "no backup, audit or unlock of this HSM while it runs, and only a signal stops it";
 
     // If there is no socket, the HSM serves anyway.
-    let control = Control::listen(directory).inspect_err(|error| match error.kind() {
+    let serving = control::serve(directory, shared, daemon, stop.clone());
+    let serving = serving.inspect_err(|error| match error.kind() {
         // The user can choose another directory, and must learn that even from `--dev-dir`, which shows no log.
         io::ErrorKind::Unsupported => {
             files::report_warning(&format!("{}: {CONSEQUENCE}, because {error}", directory.display()));
         }
         _ => tracing::warn!(hsm_id = %shared.hsm_id, %error, "{CONSEQUENCE}"),
     });
-    Some(tokio::spawn(control.ok()?.with_hsm(shared, daemon).serve(shared.engine.clone(), stop.clone())))
+    Some(tokio::spawn(serving.ok()?))
 }
 
 /// Returns the second address that an HSM listens on. An HSM on the default port, 2225, also listens on 2223, the port

@@ -104,7 +104,8 @@ impl Tls {
     /// `registered` in the HSM at the time of each handshake.
     pub(super) fn acceptor(self, registered: TrustedClients) -> Result<Acceptor, TlsError> {
         let Self { provider, presented, cluster, client_ca } = self;
-        let clients = Arc::new(ClientVerifier::new(registered, client_ca, Arc::clone(&provider)));
+        let clients =
+            Arc::new(ClientVerifier { registered, configured: client_ca, provider: Arc::clone(&provider) });
         let verifier: Arc<dyn ClientCertVerifier> = match cluster.clone() {
             Some(cluster) => Arc::new(ClientsAndMembers { clients: Arc::clone(&clients) as _, cluster }),
             None => Arc::clone(&clients) as _,

@@ -28,15 +28,10 @@ use crate::storage::settings::WithoutLogin;
 pub struct UnauthenticatedConnections {
     limits: WithoutLogin,
     table: Mutex<Table>,
-    counts: Counts,
-    warnings: Throttle,
-}
-
-/// Counters since the process started.
-#[derive(Default)]
-struct Counts {
+    /// This field and the next count connections since the process started.
     evicted: AtomicU64,
     timed_out: AtomicU64,
+    warnings: Throttle,
 }
 
 /// An address is crowded if it has more than `max_connections / CROWDED_DIVISOR` connections, such as 150 of 600.
@@ -97,7 +92,7 @@ impl UnauthenticatedConnections {
     pub fn new(limits: WithoutLogin) -> Self {
         let crowded_above = to_usize(limits.max_connections / CROWDED_DIVISOR);
         let table = Mutex::new(Table { crowded_above, ..Table::default() });
-        Self { limits, table, counts: Counts::default(), warnings: Throttle::default() }
+        Self { limits, table, evicted: 0.into(), timed_out: 0.into(), warnings: Throttle::default() }
     }
 
     /// Returns the number of unauthenticated connections.
@@ -115,13 +110,13 @@ impl UnauthenticatedConnections {
     /// Returns the number of connections evicted since the process started.
     #[must_use]
     pub fn evicted(&self) -> u64 {
-        self.counts.evicted.load(Ordering::Relaxed)
+        self.evicted.load(Ordering::Relaxed)
     }
 
     /// Returns the number of connections that did not log in in time, since the process started.
     #[must_use]
     pub fn timed_out(&self) -> u64 {
-        self.counts.timed_out.load(Ordering::Relaxed)
+        self.timed_out.load(Ordering::Relaxed)
     }
 
     /// Admits a connection, evicting another if a limit is reached.
@@ -168,7 +163,7 @@ impl UnauthenticatedConnections {
             return;
         };
         evicted.cancel();
-        self.counts.evicted.fetch_add(1, Ordering::Relaxed);
+        self.evicted.fetch_add(1, Ordering::Relaxed);
         if let Some(suppressed) = self.warnings.take() {
             let more = suppressed.get();
             tracing::warn!(%address, more, "too many connections without a login: closed an old one");
@@ -296,7 +291,7 @@ impl TrackedConnection {
 
     /// Counts this connection among those that did not log in in time.
     pub(super) fn timed_out(&self) {
-        self.connections.counts.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.connections.timed_out.fetch_add(1, Ordering::Relaxed);
     }
 }
 
