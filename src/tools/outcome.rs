@@ -12,9 +12,10 @@ use protocol::user::UserType;
 use protocol::wrapping::WrapMechanism;
 
 /// How a command ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Outcome {
     /// The command succeeded on every server, or on those that the operator chose.
+    #[default]
     Done,
     /// No server was reached.
     Unreached,
@@ -32,6 +33,7 @@ pub enum Outcome {
 }
 
 /// The result of a command. Code that drives a live session reads this instead of parsing the command's output.
+#[derive(Default)]
 pub struct CommandResult {
     /// How the command ended.
     pub outcome: Outcome,
@@ -142,20 +144,6 @@ impl Outcome {
     #[must_use]
     pub fn is_success(self) -> bool {
         matches!(self, Self::Done | Self::Quit)
-    }
-}
-
-impl Default for CommandResult {
-    fn default() -> Self {
-        Self {
-            outcome: Outcome::Done,
-            error: None,
-            effects: Vec::new(),
-            unstable: Vec::new(),
-            bearing: Bearing::default(),
-            logged_in_on: Vec::new(),
-            hint_at_stop: None,
-        }
     }
 }
 

@@ -40,31 +40,21 @@ pub enum Stop {
 #[derive(Debug, thiserror::Error)]
 #[error("{}{}", first_line(.reason), .hint.as_ref().map(|hint| format!(". {hint}")).unwrap_or_default())]
 pub struct CommandError {
-    reason: CommandErrorKind,
+    reason: String,
+    /// Whether the reason is printed after the command's name, as in `createUser failed: REASON`.
+    follows_name: bool,
     hint: Option<Cow<'static, str>>,
-}
-
-/// Why a command failed.
-#[derive(Debug, thiserror::Error)]
-enum CommandErrorKind {
-    /// Printed after the command's name, as in `createUser failed: {0}`.
-    #[error("{0}")]
-    Command(String),
-    #[error("No password: {0}")]
-    Password(#[from] PasswordError),
-    #[error("The passwords are not the same.")]
-    PasswordMismatch,
-    #[error("Not confirmed: {0}")]
-    NotConfirmed(&'static str),
-    /// The argument of `help` is not a command.
-    #[error(transparent)]
-    Unknown(#[from] LookupError),
 }
 
 impl Stop {
     /// Creates a failure of the whole command, such as an unreadable file.
     pub(super) fn failed(reason: impl Display) -> Self {
-        CommandErrorKind::Command(reason.to_string()).into()
+        Self::Failed(CommandError { reason: reason.to_string(), follows_name: true, hint: None })
+    }
+
+    /// Like [`failed`](Self::failed), for a message that is printed without the command's name.
+    fn with_message(message: impl Display) -> Self {
+        Self::Failed(CommandError { reason: message.to_string(), follows_name: false, hint: None })
     }
 
     /// Creates a failure for input that no HSM accepts, without asking an HSM. The reason is the text of the error that
@@ -79,30 +69,21 @@ impl Stop {
 
     /// Creates the failure for a new password that was not repeated correctly.
     pub(super) fn unequal_passwords() -> Self {
-        CommandErrorKind::PasswordMismatch.into()
+        Self::with_message("The passwords are not the same.")
     }
 
     /// Creates the failure for an unanswered confirmation prompt.
     pub(super) fn not_confirmed(reason: &'static str) -> Self {
-        CommandErrorKind::NotConfirmed(reason).into()
+        Self::with_message(format!("Not confirmed: {reason}"))
     }
 
     /// Sets the hint that is printed below the reason. Only [`Failed`](Self::Failed) has a reason; other stops are
     /// unchanged.
-    pub(super) fn with_hint(self, hint: impl Into<Cow<'static, str>>) -> Self {
-        match self {
-            Self::Failed(CommandError { reason, .. }) => {
-                Self::Failed(CommandError { reason, hint: Some(hint.into()) })
-            }
-            Self::Declined
-            | Self::NotExpected
-            | Self::Interrupted
-            | Self::Servers
-            | Self::Unchanged
-            | Self::Different
-            | Self::MissedMembers
-            | Self::Quit => self,
+    pub(super) fn with_hint(mut self, hint: impl Into<Cow<'static, str>>) -> Self {
+        if let Self::Failed(error) = &mut self {
+            error.hint = Some(hint.into());
         }
+        self
     }
 
     /// Returns the command's outcome, which [`Tally::refine`](super::Tally::refine) refines with the servers' results.
@@ -120,16 +101,9 @@ impl Stop {
 
     /// Returns the text that has not been printed yet.
     pub(super) fn text(&self, command: &str) -> String {
-        let Self::Failed(CommandError { reason, hint }) = self else { return String::new() };
-        let mut text = match reason {
-            CommandErrorKind::Command(reason) => format!("{command} failed: {reason}\n"),
-            CommandErrorKind::Password(_)
-            | CommandErrorKind::PasswordMismatch
-            | CommandErrorKind::NotConfirmed(_)
-            | CommandErrorKind::Unknown(_) => {
-                format!("{reason}\n")
-            }
-        };
+        let Self::Failed(CommandError { reason, follows_name, hint }) = self else { return String::new() };
+        let mut text =
+            if *follows_name { format!("{command} failed: {reason}\n") } else { format!("{reason}\n") };
         if let Some(hint) = hint {
             text.push_str(hint);
             text.push('\n');
@@ -139,25 +113,19 @@ impl Stop {
 }
 
 /// Returns the first line of the reason, which states the problem.
-fn first_line(reason: &CommandErrorKind) -> String {
-    reason.to_string().lines().next().unwrap_or_default().to_owned()
-}
-
-impl From<CommandErrorKind> for Stop {
-    fn from(reason: CommandErrorKind) -> Self {
-        Self::Failed(CommandError { reason, hint: None })
-    }
+fn first_line(reason: &str) -> &str {
+    reason.lines().next().unwrap_or_default()
 }
 
 impl From<PasswordError> for Stop {
     fn from(reason: PasswordError) -> Self {
-        CommandErrorKind::from(reason).into()
+        Self::with_message(format!("No password: {reason}"))
     }
 }
 
 impl From<LookupError> for Stop {
     fn from(reason: LookupError) -> Self {
-        CommandErrorKind::from(reason).into()
+        Self::with_message(reason)
     }
 }
 

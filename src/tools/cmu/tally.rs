@@ -35,7 +35,8 @@ pub struct Tally {
     addressed: Option<Vec<usize>>,
     /// One line for each member of the cluster that is not a server, and so has missed the command's change.
     missed_members: Vec<String>,
-    retention: Retention,
+    /// Whether the servers' replies are kept, for `--output json`. Otherwise only outcomes are kept.
+    keeps_replies: bool,
     unreachable: Unreachable,
 }
 
@@ -48,16 +49,6 @@ pub enum Unreachable {
     GiveUp,
     /// Continue without the server, and name it in every command. `--allow-unreachable` selects this.
     GoOn,
-}
-
-/// Whether the servers' replies are kept.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Retention {
-    /// Only outcomes are kept: the replies have been printed.
-    #[default]
-    Outcomes,
-    /// Replies are kept, for `--output json`.
-    Replies,
 }
 
 /// The result on one server.
@@ -80,7 +71,7 @@ pub enum Row {
 impl Tally {
     /// Keeps replies from now on.
     pub fn keep_replies(&mut self) {
-        self.retention = Retention::Replies;
+        self.keeps_replies = true;
     }
 
     /// Makes commands continue without servers that cannot be reached.
@@ -95,22 +86,12 @@ impl Tally {
 
     /// Returns whether replies are kept.
     pub(super) fn keeps_replies(&self) -> bool {
-        self.retention == Retention::Replies
+        self.keeps_replies
     }
 
     /// Forgets the previous command.
     pub(super) fn clear(&mut self) {
-        self.rows.clear();
-        self.extra.clear();
-        self.prompts.clear();
-        self.was_ignored = false;
-        self.unusable.clear();
-        self.failed_retries.clear();
-        self.is_repetition = false;
-        self.has_differences = false;
-        self.findings.clear();
-        self.addressed = None;
-        self.missed_members.clear();
+        *self = Self { keeps_replies: self.keeps_replies, unreachable: self.unreachable, ..Self::default() };
     }
 
     /// Records that the compared servers differ. That is a failure of its own, whether or not a server has failed too.

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 
 use super::data::reply_data;
 use crate::tools::cmu::commands::enable_e2e::warn_of_limitation_beside_json;
+use crate::tools::cmu::faulty_line::redact_passwords;
 use crate::tools::cmu::{COMMANDS, Outcome, Row, Session};
 use crate::ui::Message;
-use crate::ui::redact_complete_line;
 use client::cluster::{Server, ServerError};
 
 impl Session<'_> {
@@ -29,11 +29,11 @@ impl Session<'_> {
         // A command that contacts HSMs has a row for each server, even if it stopped before sending anything.
         let servers = if contacts_hsms || !self.tally.is_empty() { self.rows() } else { Vec::new() };
 
-        let line = redact_complete_line(|line| COMMANDS.redact(line), line);
+        let line = redact_passwords(line);
         let command_fields = self.tally.take_extra();
 
         self.console.show(Message::Record(&mut |text| {
-            let ok = matches!(outcome, Outcome::Done | Outcome::Quit);
+            let ok = outcome.is_success();
             // `text` is what the command has printed. It is omitted if the command and all of its servers have
             // succeeded, because the rows then contain the command's results. A notice that is only in the text, such
             // as that of a lost login, is omitted with it.
