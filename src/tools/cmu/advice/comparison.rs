@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::direction::{delete_user_line, kept_repairs, mirroring, restoration, source_repairs};
-use super::steps::{Steps, on_each};
+use super::steps::{Steps, in_server_mode, on_each};
 use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS, has_newer_credentials};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::others::OtherDifference;
@@ -297,16 +297,11 @@ impl Comparison<'_> {
         if lacking.is_empty() || has_owner(self.source)? {
             return None;
         }
-        let mut steps = Steps::new(session);
-        for number in &lacking {
-            steps = steps.on_server(donor, format!("syncUser {owner} {number}"));
-        }
-        let steps = steps.text();
+        let steps =
+            in_server_mode(session, donor, lacking.iter().map(|number| format!("syncUser {owner} {number}")));
+        let servers = format_servers(&lacking);
         Some((
-            format!(
-                "To delete keys, their owner {owner} must first be on {} too: {steps}",
-                format_servers(&lacking)
-            ),
+            format!("To delete keys, their owner {owner} must first be on {servers} too: {steps}"),
             lacking,
         ))
     }

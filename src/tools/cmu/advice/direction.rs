@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::steps::Steps;
+use super::steps::{Steps, in_server_mode};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Missed, Name};
 use crate::tools::cmu::transfer::TransferResult;
@@ -102,8 +102,8 @@ pub(in crate::tools::cmu) fn kept_repairs(
     let rest = if lines.len() > MAX_NAMED { ", begin like this" } else { "" };
     lines.truncate(MAX_NAMED);
     if !lines.is_empty() {
-        let steps = lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(source, line));
-        hints.push(format!("If you mean to put back the state of server {source}{rest}: {}", steps.text()));
+        let steps = in_server_mode(session, source, lines);
+        hints.push(format!("If you mean to put back the state of server {source}{rest}: {steps}"));
     }
     hints
 }
@@ -150,22 +150,19 @@ fn ahead_hint(session: &Session<'_>, [ahead, source]: [usize; 2], items: &str, l
             "Only if the cluster of server {ahead} is right in all keys, bring server {source} up to date"
         ),
     };
-    let steps = lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(ahead, line));
-    format!("Server {ahead} is ahead of server {source} in {items}.\n{purpose}: {}", steps.text())
+    let steps = in_server_mode(session, ahead, lines);
+    format!("Server {ahead} is ahead of server {source} in {items}.\n{purpose}: {steps}")
 }
 
 /// Returns the two repairs of users whom `witness` may have deleted, or `None` for keys.
 fn both_ways(session: &Session<'_>, items: &Items, source: usize, witness: usize) -> Option<String> {
     let Items::Users(names) = items else { return None };
-    let on_source = |lines: Vec<String>| {
-        lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(source, line)).text()
-    };
     Some(format!(
         "Server {witness} may have deleted {}.\nIf server {source} missed a deletion: {}\n\
          If server {witness} missed a creation: {}",
         items.text(),
-        on_source(names.iter().map(delete_user_line).collect()),
-        on_source(names.iter().map(|name| format!("syncUser {name} {witness}")).collect())
+        in_server_mode(session, source, names.iter().map(delete_user_line)),
+        in_server_mode(session, source, names.iter().map(|name| format!("syncUser {name} {witness}")))
     ))
 }
 
@@ -177,9 +174,8 @@ pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[CopyPla
     }
     let holding_back = plans.iter().filter(|plan| plan.held_back().any(|(_, it)| it.right.is_none()));
     let destinations: BTreeSet<_> = holding_back.map(|plan| plan.destination).collect();
-    let restore =
-        |steps: Steps, number: &usize| steps.on_server(source, format!("syncHSM {number} -restore"));
-    let steps = destinations.iter().fold(Steps::new(session), restore).text();
+    let lines = destinations.iter().map(|number| format!("syncHSM {number} -restore"));
+    let steps = in_server_mode(session, source, lines);
     (!destinations.is_empty())
         .then(|| format!("If you mean to undo the other cluster's deletions and withdrawals: {steps}"))
 }

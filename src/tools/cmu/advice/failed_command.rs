@@ -31,37 +31,27 @@ pub(super) struct FailedCommand<'l> {
 
 impl<'l> FailedCommand<'l> {
     /// Parses arguments that the command has already accepted.
-    pub(super) fn read(command: &'l Command, arguments: &'l str, session: &Session<'_>) -> Self {
-        let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok();
+    pub(super) fn read(command: &'l Command, arguments: &'l str, session: &Session<'_>) -> Option<Self> {
+        let args = ParsedArgs::read(COMMANDS.layout, command.arguments, arguments).ok()?;
         // Returns what was typed for an argument, or `None` if the command takes no such argument.
-        let word = |argument: &Argument| {
-            let args = args.as_ref().filter(|args| args.takes(argument))?;
-            args.word(argument).ok()
-        };
+        let word = |argument: &Argument| if args.takes(argument) { args.word(argument).ok() } else { None };
         let type_and_name = word(&USER_TYPE).map(UserType::parse).zip(word(&USER_NAME));
         let key = word(&KEY_HANDLE).and_then(|word| word.parse().ok()).map(KeyHandle);
         let users_argument =
             command.arguments.iter().find(|argument| matches!(argument.kind, Kind::UserId | Kind::UserIds));
-        let users = args
-            .as_ref()
-            .zip(users_argument)
-            .and_then(|(args, argument)| UserRef::parse_list(args, argument).ok());
-        let is_unshare = args
-            .as_ref()
-            .is_some_and(|args| args.takes(&SHARING) && matches!(args.boolean(&SHARING), Ok(false)));
+        let users = users_argument.and_then(|argument| UserRef::parse_list(&args, argument).ok());
+        let is_unshare = args.takes(&SHARING) && matches!(args.boolean(&SHARING), Ok(false));
         let user_deletion = args
-            .as_ref()
-            .filter(|args| args.takes(&ABANDON_KEYS))
-            .map(|args| if args.has(&ABANDON_KEYS) { KeyQuorums::Abandoned } else { KeyQuorums::Kept });
-        let destinations = args.as_ref().filter(|args| args.takes(&ALL));
-        let destinations =
-            destinations.and_then(|args| Destinations::parse(args).ok()?.resolve(session).ok());
+            .takes(&ABANDON_KEYS)
+            .then(|| if args.has(&ABANDON_KEYS) { KeyQuorums::Abandoned } else { KeyQuorums::Kept });
+        let destinations = if args.takes(&ALL) { Destinations::parse(&args).ok() } else { None };
+        let destinations = destinations.and_then(|destinations| destinations.resolve(session).ok());
         // `compareHSM` names its source. The commands that copy name their destination, and copy from the selected
         // server.
         let is_copy = command.arguments.iter().any(|argument| argument.kind == Kind::Server);
         let source =
             word(&SOURCE_SERVER).and_then(|word| word.parse().ok()).or(session.pinned.filter(|_| is_copy));
-        Self {
+        Some(Self {
             command,
             type_and_name,
             key,
@@ -70,7 +60,7 @@ impl<'l> FailedCommand<'l> {
             user_deletion,
             destinations: destinations.map_or_default(|(_, numbers)| numbers),
             source,
-        }
+        })
     }
 
     /// Returns the command line for a different user, with `-hpswd`, which prompts, in place of any password. For

@@ -79,7 +79,7 @@ fn for_running_command(session: &mut Session<'_>) -> Option<String> {
         return None;
     }
     let running = session.running.clone()?;
-    let failed = FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session);
+    let failed = FailedCommand::read(COMMANDS.find(running.name).ok()?, running.arguments.expose(), session)?;
     // If no server has failed, the cause may still be a server that has not proved that it belongs to the cluster.
     let Some((failure, servers)) = first_failure(session) else { return for_limited_server(session) };
     match failure {

@@ -100,6 +100,15 @@ pub(in crate::tools::cmu) fn on_each(session: &Session<'_>, servers: &[usize], l
     steps.text()
 }
 
+/// Returns the steps that run these lines in the server mode of `server`, joined for use in a sentence.
+pub(super) fn in_server_mode(
+    session: &Session<'_>,
+    server: usize,
+    lines: impl IntoIterator<Item = String>,
+) -> String {
+    lines.into_iter().fold(Steps::new(session), |steps, line| steps.on_server(server, line)).text()
+}
+
 /// Returns the user who is logged in on a server's current connection.
 pub(in crate::tools::cmu) fn current_user<'s>(
     session: &'s Session<'_>,
