@@ -22,7 +22,8 @@ impl tools::Session for Session<'_> {
         self.remark = None;
         let scope = self.scope();
         let state = state::of_servers(self, &scope, "server");
-        self.read_line_beside(&state)
+        let prompt = self.prompt();
+        self.core.read_command(&prompt, &state, scope, self.pinned)
     }
 
     /// Ignores blank lines.

@@ -67,11 +67,12 @@ impl AuthFile {
         add_second_factor: impl FnOnce(&mut O, NewSecondFactor),
     ) -> Result<(), Stop> {
         let command = change.name;
-        change.run_signed(session, operation.clone(), |session, accepting_servers| {
+        // The dry run comes first, so that nobody signs a change that would be rejected.
+        change.run_after_probe(session, operation.clone(), |session, accepting_servers| {
             let second_factor =
                 self.sign(session, command, accepting_servers, digest_request, AuthData::new_second_factor)?;
             add_second_factor(&mut operation, second_factor);
-            Ok(operation)
+            Ok(PreparedRequest::new(operation)?)
         })
     }
 

@@ -22,7 +22,7 @@ use super::fan_out::replication::ReplicationNotes;
 use super::{Stop, Tally};
 use crate::tools::sdk3::{IssuedToken, SessionCore};
 use crate::tools::{Intent, Restrictions};
-use crate::ui::{CarryOver, Console, Input, Reader};
+use crate::ui::{CarryOver, Console, Reader};
 use client::cluster::{
     Cluster, Dial, LoggedInUser, PrepareError, PreparedRequest, ReconnectOutcome, Server, ServerResult,
 };
@@ -244,13 +244,6 @@ impl<'a> Session<'a> {
         Ok(responses)
     }
 
-    /// Prints the prompt and reads a command line. `state` is what a terminal shows beside the prompt.
-    pub(super) fn read_line_beside(&mut self, state: &str) -> Input<String> {
-        let scope = self.scope();
-        let prompt = self.prompt();
-        self.core.read_command(&prompt, state, scope, self.pinned)
-    }
-
     /// Reconnects to each server in `scope` that has lost its connection.
     ///
     /// A login ends with its connection. If a person is typing, this function repeats the login. Otherwise, or if that
@@ -348,6 +341,14 @@ impl<'a> Session<'a> {
         self.cluster.servers().get(number)
     }
 
+    /// Like [`server`](Self::server), but fails if the number is not in the configuration.
+    pub(super) fn require_server(&self, number: usize) -> Result<&Server, Stop> {
+        let last = self.cluster.servers().len().saturating_sub(1);
+        self.server(number).ok_or_else(|| {
+            Stop::failed(format!("there is no server {number}; servers are numbered 0 to {last}"))
+        })
+    }
+
     /// Returns the type of the user who is logged in on a server, if any.
     pub(super) fn login_type(&self, number: usize) -> Option<UserType> {
         Some(self.server(number)?.login()?.user_type)
@@ -361,12 +362,6 @@ impl<'a> Session<'a> {
 
 /// The note for a failure whose output would otherwise leave open whether any server was changed.
 pub(super) const NOTHING_CHANGED: &str = "Nothing was changed on any server.";
-
-/// Returns the error for a server number that is not in the configuration.
-pub(super) fn no_such_server(session: &Session<'_>, number: usize) -> Stop {
-    let last = session.cluster.servers().len().saturating_sub(1);
-    Stop::failed(format!("there is no server {number}; servers are numbered 0 to {last}"))
-}
 
 /// Reports that a server is connected again. If reconnecting has failed, this prints nothing: the command reports that.
 pub(super) fn report_reconnection(

@@ -141,13 +141,8 @@ impl<'t, A: ?Sized> Redactor<'t, A> {
 
     /// Returns whether the next word is a password.
     pub(super) fn expects_secret(&self) -> bool {
-        match &self.state {
-            RedactorState::Name
-            | RedactorState::Public(_)
-            | RedactorState::Comment(_)
-            | RedactorState::Unknown { .. } => false,
-            RedactorState::Secret(walk) => walk.pending.is_some_and(|argument| argument.kind.is_secret()),
-        }
+        let RedactorState::Secret(walk) = &self.state else { return false };
+        walk.pending.is_some_and(|argument| argument.kind.is_secret())
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use super::SERVER;
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::{Session, Stop};
 use crate::tools::grammar::{Argument, ParsedArgs, UsageError};
 
@@ -47,13 +46,14 @@ impl Destinations {
                 false => Ok((source, others)),
             };
         };
-        let checked = |number| match session.server(number) {
-            None => Err(no_such_server(session, number)),
-            Some(_) if number == source => Err(Stop::failed(format!("server {source} is the source itself"))),
-            Some(_) => Ok(number),
-        };
-        let numbers: BTreeSet<usize> =
-            ranges.iter().cloned().flatten().map(checked).collect::<Result<_, _>>()?;
+        let mut numbers = BTreeSet::new();
+        for number in ranges.iter().cloned().flatten() {
+            session.require_server(number)?;
+            if number == source {
+                return Err(Stop::failed(format!("server {source} is the source itself")));
+            }
+            numbers.insert(number);
+        }
         Ok((source, Vec::from_iter(numbers)))
     }
 }

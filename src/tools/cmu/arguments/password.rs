@@ -66,13 +66,14 @@ pub(in crate::tools::cmu) enum PasswordError {
 }
 
 impl PasswordError {
-    /// Returns the error for reading a password from standard input, while that carries commands. `-hpswd` reads the
+    /// Returns the error for reading a password from standard input, if that carries commands. The console buffers
+    /// standard input, so reading a password there would take an unpredictable line of the script. `-hpswd` reads the
     /// line below its own command, so it is no remedy for a command from `-c` or a file beside `-f -`.
-    fn of_standard_input(console: &dyn Console) -> Self {
-        if console.status().standard_input == StandardInput::OtherSource {
-            Self::StandardInputOfOtherSource
-        } else {
-            Self::StandardInput
+    fn of_standard_input(console: &dyn Console) -> Option<Self> {
+        match console.status().standard_input {
+            StandardInput::Free => None,
+            StandardInput::ThisSource => Some(Self::StandardInput),
+            StandardInput::OtherSource => Some(Self::StandardInputOfOtherSource),
         }
     }
 }
@@ -95,15 +96,14 @@ impl Password {
         })
     }
 
-    /// Obtains an existing user's password, prompting once if necessary.
-    pub(in crate::tools::cmu) fn read_existing(
-        self,
-        session: &mut Session<'_>,
-        prompt: &str,
-    ) -> Result<Secret, Stop> {
+    /// Obtains a password, prompting once if necessary.
+    pub(in crate::tools::cmu) fn read(self, session: &mut Session<'_>, prompt: &str) -> Result<Secret, Stop> {
         match self {
+            Self::Typed(secret) => Ok(secret),
             Self::Prompted => prompt_for(session, prompt),
-            other => other.read(session),
+            Self::Env(name) => variable(&name),
+            Self::File(path) => Ok(read_file(session, path)?),
+            Self::Fd(number) => Ok(read_descriptor(session, number)?),
         }
     }
 
@@ -123,16 +123,16 @@ impl Password {
                 (secret, PasswordOrigin::of_prompt(session.console))
             }
             Self::Typed(secret) => (secret, PasswordOrigin::Command),
-            source @ (Self::File(_) | Self::Fd(_)) => (source.read(session)?, PasswordOrigin::Line),
-            source @ Self::Env(_) => (source.read(session)?, PasswordOrigin::Elsewhere),
+            Self::Env(name) => (variable(&name)?, PasswordOrigin::Elsewhere),
+            Self::File(path) => (read_file(session, path)?, PasswordOrigin::Line),
+            Self::Fd(number) => (read_descriptor(session, number)?, PasswordOrigin::Line),
         };
         check_new_password(secret.expose(), origin, SOURCES).map_err(Stop::failed)?;
         files::warn_of_line_break(secret.expose());
         Ok(secret)
     }
 
-    /// For `--syntax-check`, consumes the script's line that answers the prompt of
-    /// [`read_existing`](Self::read_existing).
+    /// For `--syntax-check`, consumes the script's line that answers the prompt of [`read`](Self::read).
     pub(in crate::tools::cmu) fn check_existing(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
         match self {
             Self::Prompted => scripted_password(check).map(drop),
@@ -159,36 +159,6 @@ impl Password {
             Self::Env(_) | Self::File(_) | Self::Fd(_) => Ok(()),
         }
     }
-
-    /// Obtains a password that needs no prompt. The callers handle [`Self::Prompted`] themselves.
-    fn read(self, session: &mut Session<'_>) -> Result<Secret, Stop> {
-        match self {
-            Self::Typed(secret) => Ok(secret),
-            Self::Prompted => Err(PasswordError::Ended.into()),
-            Self::Env(name) => variable(&name),
-            // The console buffers standard input, so reading a password there would take an unpredictable line of the
-            // script.
-            Self::File(path)
-                if session.console.status().standard_input != StandardInput::Free
-                    && is_standard_input(&path) =>
-            {
-                Err(PasswordError::of_standard_input(session.console).into())
-            }
-            Self::File(path) => {
-                let file = path.clone();
-                Ok(read_password_line(session, path, move || read_line(&file))?)
-            }
-            Self::Fd(STANDARD_INPUT_FD) if session.console.status().standard_input != StandardInput::Free => {
-                Err(PasswordError::of_standard_input(session.console).into())
-            }
-            Self::Fd(number) => {
-                session.has_read_descriptor = true;
-                Ok(read_password_line(session, format!("/dev/fd/{number}"), move || {
-                    read_descriptor_line(number)
-                })?)
-            }
-        }
-    }
 }
 
 impl Session<'_> {
@@ -201,7 +171,7 @@ impl Session<'_> {
             return;
         }
         let Some(number) = descriptor_in(line) else { return };
-        if Password::Fd(number).read(self).is_ok() {
+        if read_descriptor(self, number).is_ok() {
             self.console.warn(&format!(
                 "One line of -fd {number} was skipped, because it was meant for this command."
             ));
@@ -235,6 +205,25 @@ fn variable(name: &str) -> Result<Secret, Stop> {
         Ok(password) if !password.is_empty() => Ok(Secret::new(password)),
         Ok(_) | Err(_) => Err(PasswordError::Env(shown_variable(name)).into()),
     }
+}
+
+fn read_file(session: &mut Session<'_>, path: String) -> Result<Secret, PasswordError> {
+    if let Some(error) = PasswordError::of_standard_input(session.console)
+        && is_standard_input(&path)
+    {
+        return Err(error);
+    }
+    read_password_line(session, path.clone(), move || read_line(&path))
+}
+
+fn read_descriptor(session: &mut Session<'_>, number: u32) -> Result<Secret, PasswordError> {
+    if number == STANDARD_INPUT_FD
+        && let Some(error) = PasswordError::of_standard_input(session.console)
+    {
+        return Err(error);
+    }
+    session.has_read_descriptor = true;
+    read_password_line(session, format!("/dev/fd/{number}"), move || read_descriptor_line(number))
 }
 
 /// Calls `read` on a separate thread, because reading a pipe can block and must remain interruptible.

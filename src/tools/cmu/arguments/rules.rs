@@ -14,9 +14,7 @@ const TYPE_RULE: &str = "The type must be CO, CU or PRECO, in capital letters.";
 pub(in crate::tools::cmu) fn check_type(console: &dyn Console, user_type: UserType) -> Result<(), Stop> {
     match user_type {
         UserType::Co | UserType::Cu | UserType::PreCo => Ok(()),
-        UserType::Unknown | UserType::Au => {
-            reject(console, Refusal::InvalidUserType, || TYPE_RULE.to_owned())
-        }
+        UserType::Unknown | UserType::Au => reject(console, Refusal::InvalidUserType, TYPE_RULE),
     }
 }
 
@@ -33,9 +31,8 @@ pub(in crate::tools::cmu) fn check_name(console: &dyn Console, name: &str) -> Re
     if is_name(name) {
         return Ok(());
     }
-    reject(console, Refusal::InvalidInput, || {
-        format!("A name has 1 to {MAX_NAME} letters (A to Z), digits and underscores.")
-    })
+    let rule = format!("A name has 1 to {MAX_NAME} letters (A to Z), digits and underscores.");
+    reject(console, Refusal::InvalidInput, &rule)
 }
 
 /// Rejects a new password of invalid length.
@@ -44,11 +41,11 @@ pub(in crate::tools::cmu) fn check_password(console: &dyn Console, password: &Se
         return Ok(());
     }
     let (min, max) = PASSWORD_LENGTHS.into_inner();
-    reject(console, Refusal::PasswordLength, || format!("A password has {min} to {max} characters."))
+    reject(console, Refusal::PasswordLength, &format!("A password has {min} to {max} characters."))
 }
 
 /// Fails with the HSMs' own refusal and the text of the broken rule, unless the input may come from a program that
 /// expects the prompts of AWS's CMU.
-fn reject(console: &dyn Console, refusal: Refusal, rule: impl FnOnce() -> String) -> Result<(), Stop> {
-    if console.expects_every_prompt() { Ok(()) } else { Err(Stop::refused(refusal, rule())) }
+fn reject(console: &dyn Console, refusal: Refusal, rule: &str) -> Result<(), Stop> {
+    if console.expects_every_prompt() { Ok(()) } else { Err(Stop::refused(refusal, rule.to_owned())) }
 }

@@ -18,10 +18,10 @@ use crate::tools::cmu::compare::{
     format_for_screen, format_servers, plan_all,
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, ParsedArgs, Permission};
 use crate::tools::sdk3::OutputFile;
+use crate::ui::plural::counted;
 use crate::ui::{Screen, rows};
 use client::cluster::ServerError;
 use protocol::Refusal;
@@ -94,8 +94,8 @@ impl Action for CompareHsm {
             return Err(Stop::failed(IN_SERVER_MODE));
         }
         let source = self.source;
-        if let Some(number) = source.filter(|number| session.server(*number).is_none()) {
-            return Err(no_such_server(session, number));
+        if let Some(number) = source {
+            session.require_server(number)?;
         }
 
         let scope = session.scope();
@@ -291,30 +291,20 @@ fn format_summary(inventories: &Inventories, difference_count: usize) -> String 
         return format!("compareHSM: there is nothing to compare {location} with\n");
     }
     if difference_count > 0 {
-        let verb = if difference_count == 1 { "differs" } else { "differ" };
-        return format!(
-            "compareHSM: {} {verb} on {location}\n",
-            format_count(difference_count, "user or key", "users and keys")
-        );
+        let differ = if difference_count == 1 { "user or key differs" } else { "users and keys differ" };
+        return format!("compareHSM: {difference_count} {differ} on {location}\n");
     }
-    let keys = format_count(first.keys.len(), "key", "keys");
+    let keys = counted(first.keys.len(), "key");
     match crypto_user {
         Some(name) => {
-            format!("compareHSM: {keys} of {name} {} the same on {location}\n", is_or_are(first.keys.len()))
+            let verb = if first.keys.len() == 1 { "is" } else { "are" };
+            format!("compareHSM: {keys} of {name} {verb} the same on {location}\n")
         }
         None => {
-            let users = format_count(first.users.len(), "user", "users");
+            let users = counted(first.users.len(), "user");
             format!("compareHSM: {users} and {keys} are the same on {location}\n")
         }
     }
-}
-
-fn is_or_are(count: usize) -> &'static str {
-    if count == 1 { "is" } else { "are" }
-}
-
-fn format_count(number: usize, singular: &str, plural: &str) -> String {
-    format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
 /// Plans the copies that make the other servers match the source, and adds them to the JSON.

@@ -1,10 +1,9 @@
 //! The `delToken` command.
 
 use crate::signing::token_file;
-use crate::tools::cmu::fan_out::read::{print_responses, success_formatter};
+use crate::tools::cmu::fan_out::read::{read_and_print, success_formatter};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, Permission};
-use client::cluster::PreparedRequest;
 use protocol::quorum::DeleteTokens;
 
 pub(super) static COMMAND: Command = Command {
@@ -19,20 +18,15 @@ file itself is kept. With -all, deletes all of your tokens, including those of o
     successor: Successor::Is("quorum token-sign delete --scope user"),
     permission: Some(Permission::of::<DeleteTokens>()),
     build: |args| {
-        let selection =
-            if args.has(&ALL) { TokenSelection::All } else { TokenSelection::InFile(args.text(&FILE)?) };
-        Ok(Box::new(DelToken { selection }))
+        let action = if args.has(&ALL) { DelToken::All } else { DelToken::InFile(args.text(&FILE)?) };
+        Ok(Box::new(action))
     },
 };
 
 const FILE: Argument = Argument::word("token-file", Kind::File).or(&[ALL]);
 const ALL: Argument = Argument::switch("-all");
 
-struct DelToken {
-    selection: TokenSelection,
-}
-
-enum TokenSelection {
+enum DelToken {
     InFile(String),
     All,
 }
@@ -40,19 +34,14 @@ enum TokenSelection {
 impl Action for DelToken {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         session.permit()?;
-        let operation = match self.selection {
-            TokenSelection::All => DeleteTokens::All,
-            TokenSelection::InFile(path) => match token_file::load(&path) {
+        let operation = match *self {
+            Self::All => DeleteTokens::All,
+            Self::InFile(path) => match token_file::load(&path) {
                 Ok(tokens) => DeleteTokens::OfFile(tokens),
                 Err(reason) => return Err(Stop::failed(format!("{path}: {reason}"))),
             },
         };
         let success = success_formatter(session, COMMAND.name);
-        let scope = session.scope();
-        session.reconnect(&scope);
-        let responses = session.execute(&scope, &PreparedRequest::new(operation)?);
-        print_responses(session, COMMAND.name, scope.into_iter().zip(responses).collect(), |server, ()| {
-            success(server)
-        })
+        read_and_print(session, COMMAND.name, operation, |server, ()| success(server))
     }
 }

@@ -4,6 +4,8 @@
 //! A server is *trusted* once it has proved that it belongs to the cluster. The messages call this "E2E enabled", for
 //! end-to-end encryption. A server that is connected without that proof is in *limited commands mode*.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, Tally};
@@ -38,27 +40,14 @@ impl Action for EnableE2e {
         let untrusted: Vec<usize> =
             scope.iter().copied().filter(|number| !is_connected_and_trusted(session, *number)).collect();
         // Open new connections only to the untrusted servers, because a new connection ends the login.
-        let mut failures = session.watched(async |cluster| {
-            let mut failures = Vec::new();
-            cluster
-                .open(
-                    &untrusted,
-                    |_| (),
-                    |server, opened| failures.extend(connection_failure(server, opened)),
-                )
-                .await;
-            failures
-        });
+        let mut failures = BTreeMap::new();
+        let note_failure =
+            |server: &Server, opened: &OpenOutcome| failures.extend(connection_failure(server, opened));
+        session.watched(async |cluster| cluster.open(&untrusted, |_| (), note_failure).await);
 
         let mut text = String::new();
         for number in scope {
-            match failures.iter().position(|(failed, _)| *failed == number) {
-                Some(index) => {
-                    let (_, lines) = failures.swap_remove(index);
-                    text.push_str(&lines);
-                }
-                None => text.push_str(&session.server(number).map(trusted_lines).unwrap_or_default()),
-            }
+            text.extend(failures.remove(&number).or_else(|| session.server(number).map(trusted_lines)));
         }
         session.console.print(&text);
 

@@ -1,6 +1,7 @@
 //! The `getKeyInfo` command.
 
 use crate::tools::cmu::arguments::{KEY_HANDLE, OUTPUT_FILE};
+use crate::tools::cmu::fan_out::read::send_to_all;
 use crate::tools::cmu::fan_out::report::Report;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Permission};
@@ -40,7 +41,8 @@ impl Action for GetKeyInfo {
         // AWS's CMU reports success only in server mode.
         let success_line = session.pinned.map(|_| format!("{} success\n", COMMAND.name)).unwrap_or_default();
         let report = Report { name: COMMAND.name, separator: "", file };
-        report.read(session, DescribeKey { handle }, |server, key| {
+        let responses = send_to_all(session, DescribeKey { handle })?;
+        report.show(session, responses, |server, key| {
             Ok(format!("{}{success_line}", format_key_info(server, &key)))
         })
     }

@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::enable_e2e::has_failed_authentication;
 use crate::tools::cmu::arguments::SERVER;
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, ParsedArgs};
 use client::cluster::Server;
@@ -39,10 +38,7 @@ impl Action for Info {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let numbers = match self.number {
             None => session.cluster.server_numbers(),
-            Some(number) if session.server(number).is_none() => {
-                return Err(no_such_server(session, number));
-            }
-            Some(number) => vec![number],
+            Some(number) => vec![session.require_server(number)?.number()],
         };
         session.reconnect(&numbers);
         // In server mode, the table also has servers other than the selected one. `--allow-unreachable` lets a script

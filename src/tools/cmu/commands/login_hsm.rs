@@ -5,7 +5,8 @@ use crate::tools::cmu::advice::refused_login::note_login;
 use crate::tools::cmu::advice::second_factors::note_second_factor;
 use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::credentials::{self, Credentials};
-use crate::tools::cmu::fan_out::read::{Responses, print_responses, send_to_all, success_formatter};
+use crate::tools::cmu::fan_out::read::{print_responses, send_to_all, success_formatter};
+use crate::tools::cmu::fan_out::report::Responses;
 use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
@@ -48,7 +49,7 @@ struct LoginHsm(Credentials);
 impl Action for LoginHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
         let Credentials { type_word, name, password, second_factor: auth_file } = self.0;
-        let password = password.read_existing(session, "Enter password: ")?;
+        let password = password.read(session, "Enter password: ")?;
         let user_type = UserType::parse(&type_word);
         let second_factor = match &auth_file {
             None => None,

@@ -1,7 +1,6 @@
 //! The `server` command.
 
 use crate::tools::cmu::arguments::SERVER;
-use crate::tools::cmu::session::no_such_server;
 use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
 
 pub(super) static COMMAND: Command = Command {
@@ -26,23 +25,19 @@ struct EnterServerMode {
 
 impl Action for EnterServerMode {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        if session.server(self.number).is_none() {
-            return Err(no_such_server(session, self.number));
-        }
+        session.require_server(self.number)?;
         session.reconnect(&[self.number]);
         // Select the server even if it is not connected: the following commands are meant for it, and must not go to
         // all the others.
         session.pinned = Some(self.number);
         session.carry_over.note_selection(Some(self.number));
-        let mode = match session.server(self.number) {
-            Some(server) if !server.is_connected() => {
-                return Err(Stop::failed(format!("{server} is not connected")));
-            }
-            // The server has proved that it belongs to the cluster. AWS's guide shows `E2` here, and not `E2E`, so
-            // saved sessions expect that text.
-            Some(server) if server.is_trusted() => "E2",
-            Some(_) | None => "Unencrypted",
-        };
+        let server = session.require_server(self.number)?;
+        if !server.is_connected() {
+            return Err(Stop::failed(format!("{server} is not connected")));
+        }
+        // A trusted server has proved that it belongs to the cluster. AWS's guide shows `E2` here, and not `E2E`, so
+        // saved sessions expect that text.
+        let mode = if server.is_trusted() { "E2" } else { "Unencrypted" };
         session.console.print(&format!("Server is in '{mode}' mode...\n"));
         Ok(())
     }

@@ -7,7 +7,7 @@ use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::fan_out::change::Change;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::{Argument, KeyOfPair, Kind, Permission};
-use protocol::attribute::{self, Attribute, Value};
+use protocol::attribute::{Attribute, SetAttribute, Value};
 
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "setAttribute",
@@ -23,27 +23,23 @@ The key's owner can set the label (3) to a word of at most 128 bytes, and the fl
 used instead.",
     example: "setAttribute 14 261 0",
     successor: Successor::Is("key set-attribute --filter key-reference=<handle> --name <name> --value <value>"),
-    permission: Some(Permission::of::<attribute::SetAttribute>()),
+    permission: Some(Permission::of::<SetAttribute>()),
     build: |args| {
         let handle = args.handle(&KEY_HANDLE)?;
         let attribute = parse_settable(args)?;
         let is_text = matches!(attribute, Attribute::Label | Attribute::Id);
         let value =
             if is_text { Value::Text(args.text(&VALUE)?) } else { Value::Byte(args.boolean(&VALUE)?.into()) };
-        Ok(Box::new(SetAttribute { operation: attribute::SetAttribute { handle, attribute, value } }))
+        Ok(Box::new(SetAttribute { handle, attribute, value }))
     },
 };
 
 /// The new value, which the HSM validates.
 const VALUE: Argument = Argument::word("value", Kind::Text);
 
-struct SetAttribute {
-    operation: attribute::SetAttribute,
-}
-
 impl Action for SetAttribute {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let Self { operation } = *self;
+        let operation = *self;
         confirm_with_banner(session)?;
         if let Value::Text(text) = &operation.value {
             // If the text is too long, the HSMs only say that the input is invalid. The remark gives the limit, and is
@@ -61,7 +57,7 @@ impl Action for SetAttribute {
 }
 
 /// Returns the command line that repeats the change on a server that has missed it.
-fn repeat_line(operation: &attribute::SetAttribute) -> String {
+fn repeat_line(operation: &SetAttribute) -> String {
     let value = match &operation.value {
         Value::Text(text) => text.clone(),
         Value::Byte(byte) => byte.to_string(),

@@ -41,21 +41,6 @@ impl Change {
         pending.commit(prepared, &request)
     }
 
-    /// Like [`run`](Self::run), for a change that sets a user's second factor, and so needs a signature for each
-    /// server. `operation` still lacks the signatures. `add_signatures` obtains them for the given servers, and returns
-    /// the full operation.
-    pub(in crate::tools::cmu) fn run_signed<O: Operation>(
-        self,
-        session: &mut Session<'_>,
-        operation: O,
-        add_signatures: impl FnOnce(&mut Session<'_>, &[usize]) -> Result<O, Stop>,
-    ) -> Result<(), Stop> {
-        // The dry run comes first, so that nobody signs a change that would be rejected.
-        self.run_after_probe(session, operation, |session, servers| {
-            Ok(PreparedRequest::new(add_signatures(session, servers)?)?)
-        })
-    }
-
     /// Like [`run`](Self::run), for a change that depends on which servers take part. A dry run of the operation
     /// `probe` determines those servers, and `build_request` then builds the real request for them.
     pub(in crate::tools::cmu) fn run_after_probe<P: Operation, O: Operation>(

@@ -47,13 +47,6 @@ pub(in crate::tools::cmu) struct AlreadyDone {
     pub(in crate::tools::cmu) by_same_command: Refusal,
 }
 
-impl AlreadyDone {
-    /// Returns whether the error means that the server already has the change.
-    pub(in crate::tools::cmu) fn includes(self, refusal: Refusal) -> bool {
-        refusal == self.by_other_command || refusal.is_of_repetition()
-    }
-}
-
 /// The words for the warning that a new user's password may differ between servers.
 pub(in crate::tools::cmu) struct NewUser {
     /// The user, as in `alice(CU)`.
@@ -99,7 +92,8 @@ impl Change {
     /// Returns whether a server has failed because it has this change already, from whichever command.
     pub(super) fn is_already_done(&self, failure: &ServerError) -> bool {
         let ServerError::Refused(refusal) = failure else { return false };
-        self.already_done.is_some_and(|already| already.includes(*refusal))
+        self.already_done
+            .is_some_and(|already| *refusal == already.by_other_command || refusal.is_of_repetition())
     }
 
     /// Returns a warning if some servers may have created a user whom other servers already had. No warning is due for

@@ -3,15 +3,15 @@
 //! No dry run is needed, because a failure on one server does not affect the others. The command takes one round trip,
 //! however many servers there are. The servers *in scope* are all servers, or in server mode the selected one.
 
-use crate::tools::cmu::failure::{default_context, failure_lines};
+use super::report::{Report, Responses};
 use crate::tools::cmu::{Session, Stop};
-use client::cluster::{PreparedRequest, Server, ServerResult};
+use client::cluster::{PreparedRequest, Server};
 use protocol::Operation;
 
 /// Sends the operation to every server in scope, and prints each response or failure in server order.
 pub(in crate::tools::cmu) fn read_and_print<O: Operation>(
     session: &mut Session<'_>,
-    command: &str,
+    command: &'static str,
     operation: O,
     show: impl Fn(&Server, O::Reply) -> String,
 ) -> Result<(), Stop> {
@@ -22,33 +22,13 @@ pub(in crate::tools::cmu) fn read_and_print<O: Operation>(
 /// Prints each response or failure in server order.
 pub(in crate::tools::cmu) fn print_responses<R>(
     session: &mut Session<'_>,
-    command: &str,
+    command: &'static str,
     responses: Responses<R>,
     show: impl Fn(&Server, R) -> String,
 ) -> Result<(), Stop> {
-    let mut result = Ok(());
-    let mut text = String::new();
-    for (number, response) in responses {
-        match (response, session.server(number)) {
-            (Ok(reply), Some(server)) => text.push_str(&show(server, reply)),
-            (Ok(_), None) => {}
-            (Err(failure), _) => {
-                text.push_str(&failure_lines(
-                    command,
-                    default_context,
-                    session.server_to_name(number),
-                    &failure,
-                ));
-                result = Err(Stop::Servers);
-            }
-        }
-    }
-    session.console.list(&text);
-    result
+    let report = Report { name: command, separator: "", file: None };
+    report.show(session, responses, |server, reply| Ok(show(server, reply)))
 }
-
-/// The responses of the servers in scope, each with its server's number.
-pub(in crate::tools::cmu) type Responses<R> = Vec<(usize, ServerResult<R>)>;
 
 /// Sends the operation to all servers in scope, after reconnecting any that have lost their connection.
 pub(in crate::tools::cmu) fn send_to_all<O: Operation>(

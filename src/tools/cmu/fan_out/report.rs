@@ -1,11 +1,12 @@
-//! Runs a command that reads from every server, and prints the responses or writes them to a file.
+//! Prints the servers' responses to a command, or writes them to a file.
 
-use super::read::{Responses, send_to_all};
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::{Session, Stop};
 use crate::tools::sdk3::OutputFile;
-use client::cluster::Server;
-use protocol::Operation;
+use client::cluster::{Server, ServerResult};
+
+/// The responses of the servers in scope, each with its server's number.
+pub(in crate::tools::cmu) type Responses<R> = Vec<(usize, ServerResult<R>)>;
 
 /// How and where a command shows the servers' responses.
 pub(in crate::tools::cmu) struct Report {
@@ -18,17 +19,6 @@ pub(in crate::tools::cmu) struct Report {
 }
 
 impl Report {
-    /// Sends the operation to every server in scope, and shows the responses.
-    pub(in crate::tools::cmu) fn read<O: Operation>(
-        self,
-        session: &mut Session<'_>,
-        operation: O,
-        show: impl Fn(&Server, O::Reply) -> Result<String, String>,
-    ) -> Result<(), Stop> {
-        let responses = send_to_all(session, operation)?;
-        self.show(session, responses, show)
-    }
-
     /// Prints or writes the responses. Failures are always printed. The file is written only if at least one response
     /// is usable; otherwise it keeps its previous contents.
     ///
@@ -39,8 +29,9 @@ impl Report {
         responses: Responses<R>,
         show: impl Fn(&Server, R) -> Result<String, String>,
     ) -> Result<(), Stop> {
-        let mut usable_responses = String::new();
         let mut console_text = String::new();
+        let mut file_text = String::new();
+        let mut separator = "";
         let mut result = Ok(());
 
         for (number, response) in responses {
@@ -51,12 +42,9 @@ impl Report {
             };
             match text {
                 Ok(text) => {
-                    let separator = if usable_responses.is_empty() { "" } else { self.separator };
-                    let text = format!("{separator}{text}");
-                    if self.file.is_none() {
-                        console_text.push_str(&text);
-                    }
-                    usable_responses.push_str(&text);
+                    let output = if self.file.is_some() { &mut file_text } else { &mut console_text };
+                    output.extend([separator, &text]);
+                    separator = self.separator;
                 }
                 Err(failure) => {
                     session.tally.unusable(number, &failure);
@@ -68,10 +56,10 @@ impl Report {
         }
 
         session.console.list(&console_text);
-        if !usable_responses.is_empty()
+        if !file_text.is_empty()
             && let Some(file) = self.file
         {
-            session.console.print(&file.write(&usable_responses)?);
+            session.console.print(&file.write(&file_text)?);
         }
         result
     }

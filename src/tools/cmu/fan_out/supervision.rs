@@ -119,13 +119,8 @@ impl<O: Operation> Supervisor<O> for ChangeSupervisor<'_, '_> {
             return Vec::new();
         }
 
-        let answers = &mut self.dry_run.pending_answers;
-        let numbers: Vec<usize> = answers
-            .iter()
-            .filter(|(_, choice)| **choice == Choice::Retry)
-            .map(|(number, _)| *number)
-            .collect();
-        answers.retain(|_, choice| *choice != Choice::Retry);
+        let retries = self.dry_run.pending_answers.extract_if(.., |_, choice| *choice == Choice::Retry);
+        let numbers: Vec<usize> = retries.map(|(number, _)| number).collect();
         self.prompt_state.retried.extend(&numbers);
         numbers
     }
