@@ -47,6 +47,13 @@ pub enum FailureKind {
     Regression,
 }
 
+impl UnplayedLine {
+    /// Returns the report of a command that was treated as output, because it lacks its prompt.
+    pub(super) fn without_prompt(number: usize, line: &str) -> Self {
+        Self { number, reason: UnplayedReason::NoPrompt, line: line.trim().to_owned() }
+    }
+}
+
 impl fmt::Display for UnplayedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

@@ -21,11 +21,8 @@ pub(super) fn in_runbook(lines: &[ParsedLine], cluster: ClusterKind) -> Vec<Find
     let mut errors = Vec::from_iter(first_standard_stream(lines));
     errors.extend(first_forbidden_directive(lines, cluster));
     if cluster.is_lasting() {
-        let commands = Vec::from_iter(commands(lines));
-        let change = commands.iter().find(|it| is_change(it.tool, &it.typed));
-        errors.extend(change.map(|it| FindingKind::ChangesLastingCluster.at(it.number)));
-        let login = commands.iter().find(|it| it.shows_failed_login());
-        errors.extend(login.map(|it| FindingKind::ShowsFailedLogin.at(it.number)));
+        errors.extend(first_change(lines));
+        errors.extend(first_failed_login(lines));
     }
     errors
 }
@@ -40,40 +37,33 @@ pub(crate) fn refuse_script(script: &str, cluster: ClusterKind) -> Result<(), Fi
         .map_or(Ok(()), Err)
 }
 
-/// A command of a transcript or a page.
-struct Command<'l> {
-    number: usize,
-    tool: Tool,
-    /// What is typed, with the lines that continue it.
-    typed: String,
-    /// Whether the command first logs in by variables such as `CLOUDHSM_PIN`.
-    has_variables: bool,
-    /// All lines below the command's first.
-    below: &'l [ParsedLine],
-}
-
-fn commands(lines: &[ParsedLine]) -> impl Iterator<Item = Command<'_>> {
-    (1..).zip(lines).filter_map(|(number, parsed)| {
-        let below = lines.get(number..)?;
-        let (tool, typed) = parsed.whole_command(below)?;
-        Some(Command { number, tool, typed, has_variables: !parsed.variables.is_empty(), below })
+fn first_change(lines: &[ParsedLine]) -> Option<Finding> {
+    (1..).zip(lines).find_map(|(number, parsed)| {
+        let (tool, typed) = parsed.whole_command(lines.get(number..)?)?;
+        is_change(tool, &typed).then(|| FindingKind::ChangesLastingCluster.at(number))
     })
 }
 
-impl Command<'_> {
-    fn shows_failed_login(&self) -> bool {
-        let own = self
-            .below
-            .iter()
-            .take_while(|it| !matches!(it.kind, LineKind::Command(_)) && !it.compares_file());
+/// Reports the first command that the file shows to fail at a login.
+fn first_failed_login(lines: &[ParsedLine]) -> Option<Finding> {
+    (1..).zip(lines).find_map(|(number, parsed)| {
+        let below = lines.get(number..)?;
+        let (tool, typed) = parsed.whole_command(below)?;
+        let own =
+            below.iter().take_while(|it| !matches!(it.kind, LineKind::Command(_)) && !it.compares_file());
         let output: String =
             own.filter(|it| it.kind == LineKind::Output).flat_map(|it| [&it.text, "\n"]).collect();
-        if self.tool.intent(&self.typed) == Some(Intent::LogIn) && !is_help(self.tool, &self.typed) {
-            return shows_failure(&output, &self.typed);
-        }
-        // Such a command may fail for many reasons, and a page has only its text to show which.
-        self.has_variables && output.contains(&CliError::from(Refusal::LoginFailure).to_string())
-    }
+
+        let has_failed = if tool.intent(&typed) == Some(Intent::LogIn) && !is_help(tool, &typed) {
+            shows_failure(&output, &typed)
+        } else {
+            // A command may first log in by variables such as `CLOUDHSM_PIN`. Such a command may fail for many reasons,
+            // and a page has only its text to show which.
+            !parsed.variables.is_empty()
+                && output.contains(&CliError::from(Refusal::LoginFailure).to_string())
+        };
+        has_failed.then(|| FindingKind::ShowsFailedLogin.at(number))
+    })
 }
 
 fn first_change_in_script(script: &str) -> Option<Finding> {

@@ -103,6 +103,7 @@ pub(crate) struct Output {
 }
 
 /// A command that has run, or a file comparison: the directive `#! file PATH`, whose output is the file's content.
+#[derive(Default)]
 pub(crate) struct Command {
     /// The line number, counted from 1.
     pub(super) number: usize,
@@ -256,21 +257,7 @@ impl Journal {
 
 impl Command {
     pub(super) fn typed(number: usize, tool: Tool, line: &str) -> Self {
-        Self { typed: Some((tool, Secret::new(line.to_owned()))), ..Self::at(number) }
-    }
-
-    fn at(number: usize) -> Self {
-        Self {
-            number,
-            typed: None,
-            source: Source::Prompted,
-            result: CommandResult::default(),
-            is_declined: false,
-            has_confirmation: false,
-            has_written_stdout: false,
-            has_wrong_user_id: false,
-            missing_answer: None,
-        }
+        Self { number, typed: Some((tool, Secret::new(line.to_owned()))), ..Self::default() }
     }
 
     /// Returns the line that was typed, which is empty for a file comparison.
@@ -437,6 +424,6 @@ impl Log {
         }
         tracer.trace(&result);
         self.current = Some(self.commands.len());
-        self.commands.push(Command { result, ..Command::at(number) });
+        self.commands.push(Command { number, result, ..Command::default() });
     }
 }

@@ -37,9 +37,10 @@ pub(crate) struct Assignment {
 }
 
 /// How a file gives a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Source {
     /// After its prompt, which must be the one that the tool shows.
+    #[default]
     Prompted,
     /// In the block below `#! run`, which has no prompts and no output.
     RunBlock,

@@ -10,6 +10,9 @@ use crate::tools::{Intent, Tool, cli, redact_for_any_tool};
 use crate::ui::{LineRules, redact_complete_line};
 use protocol::user::FIRST_PASSWORD;
 
+/// The most passwords that one command prompts for: a new password, and its repetition.
+pub(super) const MAX_PASSWORD_PROMPTS: usize = 2;
+
 /// Returns the numbers of the lines whose password is missing because a terminal showed stars or nothing. Lines are
 /// counted from 1.
 ///
@@ -17,16 +20,17 @@ use protocol::user::FIRST_PASSWORD;
 #[must_use]
 pub fn masked_passwords(transcript: &str) -> Vec<usize> {
     let parsed_lines = ParsedLine::of_lines(transcript.lines());
-    let next_prompt = |at: usize| parsed_lines.get(at + 1)?.answer().map(|(prompt, _)| prompt);
-    let is_masked = |(at, parsed): &(usize, &ParsedLine)| match (parsed.command(), parsed.answer()) {
+    // `number` counts from 1, so it is the index of the next line.
+    let next_prompt = |number: usize| parsed_lines.get(number)?.answer().map(|(prompt, _)| prompt);
+    let is_masked = |(number, parsed): &(usize, &ParsedLine)| match (parsed.command(), parsed.answer()) {
         (Some((tool, typed)), _) => has_stars(tool, typed),
         // An empty answer may also be an accidental Enter. The same prompt then follows, and the line is not reported.
         (None, Some((prompt, typed))) if is_password_prompt(prompt) => {
-            is_masked_answer(typed) && next_prompt(*at) != Some(prompt)
+            is_masked_answer(typed) && next_prompt(*number) != Some(prompt)
         }
         (None, _) => false,
     };
-    numbers(parsed_lines.iter().enumerate().filter(is_masked))
+    (1..).zip(&parsed_lines).filter(is_masked).map(|(number, _)| number).collect()
 }
 
 /// Returns the numbers of a script's lines that contain a password or read one from the next line, counted from 1.
@@ -176,11 +180,6 @@ pub(super) fn has_stars(tool: Tool, typed: &str) -> bool {
         .split_ascii_whitespace()
         .zip(redacted.split_ascii_whitespace())
         .any(|(word, shown)| is_star(word) && is_star(shown))
-}
-
-/// Converts the indices of lines into line numbers, which count from 1.
-fn numbers<T>(lines: impl Iterator<Item = (usize, T)>) -> Vec<usize> {
-    lines.map(|(at, _)| at.saturating_add(1)).collect()
 }
 
 #[cfg(test)]

@@ -133,16 +133,15 @@ fn problem_element(case: &Case) -> Option<&'static str> {
 }
 
 fn report(cases: &[Case], time: Duration) -> io::Result<Vec<u8>> {
-    let count = |kind| cases.iter().filter(|case| problem_element(case) == Some(kind)).count();
-    let counts =
-        [cases.len(), count("failure"), count("error"), count("skipped")].map(|count| count.to_string());
-    let counts =
-        ["tests", "failures", "errors", "skipped"].into_iter().zip(counts.iter().map(String::as_str));
+    let count = |kind| cases.iter().filter(|case| problem_element(case) == Some(kind)).count().to_string();
     let mut xml = Writer::new_with_indent(Vec::new(), ' ', 2);
     xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     xml.create_element("testsuite")
         .with_attribute(("name", SUITE))
-        .with_attributes(counts)
+        .with_attribute(("tests", cases.len().to_string().as_str()))
+        .with_attribute(("failures", count("failure").as_str()))
+        .with_attribute(("errors", count("error").as_str()))
+        .with_attribute(("skipped", count("skipped").as_str()))
         .with_attribute(("time", seconds(time).as_str()))
         .write_inner_content(|xml| cases.iter().try_for_each(|case| write_case(xml, case)))?;
     Ok([xml.into_inner().as_slice(), b"\n"].concat())

@@ -87,11 +87,12 @@ pub(crate) fn escalate(findings: &mut Vec<Finding>, failure: FindingKind) -> boo
 pub(crate) fn judge(mut findings: Vec<Finding>, mode: CheckMode) -> (Verdict, Vec<Finding>) {
     let has = |wanted: &dyn Fn(&FindingKind) -> bool| findings.iter().any(|finding| wanted(&finding.kind));
     let has_severity = |severity| has(&|kind| kind.severity() == severity);
+    let has_failed_command = has(&|kind| matches!(kind, FindingKind::Failed(_)));
     // A command that newly fails blocks an update until the user passes `--accept-failures`. That option is not
     // suggested if the page has no place to show the failure, because the update is then refused anyway. Nor is it
     // suggested if an answer is missing, because that may be the cause of all the failures.
     let needs_accept_failures = mode == CheckMode::Update
-        && has(&|kind| matches!(kind, FindingKind::Failed(_)))
+        && has_failed_command
         && !has(&|kind| {
             matches!(kind, FindingKind::NoPlaceForFailure | FindingKind::WouldInventAnswer { .. })
         });
@@ -108,7 +109,6 @@ pub(crate) fn judge(mut findings: Vec<Finding>, mode: CheckMode) -> (Verdict, Ve
         Verdict::Updated
     };
 
-    let has_failed_command = has(&|kind| matches!(kind, FindingKind::Failed(_)));
     findings.retain(|finding| match finding.kind.severity() {
         // An update accepts output that differs, so a difference is never the reason why a file was not updated. A
         // script even differs from its first line on.

@@ -79,10 +79,6 @@ impl Evaluation {
         }
     }
 
-    pub(crate) fn strictness(&self) -> Strictness {
-        self.comparison.strictness
-    }
-
     /// Evaluates the entries and commands that were added to the log since the last call.
     pub(crate) fn advance(&mut self, log: &Log) {
         // Each output gets an empty slot in `compared`, and is collected with the index of that slot.
@@ -176,7 +172,7 @@ impl Evaluation {
 
         let mut compared = Vec::new();
         for output @ Output { expected, printed, hints: given_hints, .. } in outputs {
-            if self.strictness() == Strictness::Exact {
+            if self.comparison.strictness == Strictness::Exact {
                 compared.push(self.comparison.changes(expected, printed, unstable));
                 continue;
             }

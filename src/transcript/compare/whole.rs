@@ -30,11 +30,9 @@ pub(crate) enum Change {
     Removed(String),
     /// Lines that were printed but not expected.
     Added(String),
-    /// A new line that is not output: a missing `...`, or a comment that stood inside a command's output and now goes
-    /// below it.
+    /// A new line that is not output: a missing `...`, the shorthand for a caution banner, or a comment that stood
+    /// inside a command's output and now goes below it.
     AddedNonOutput(String),
-    /// A caution banner that was printed but not expected, in a transcript that uses the shorthand.
-    AddedShorthand,
 }
 
 /// The state for comparing one transcript. Each `[=name]` has a single value in the whole transcript.
@@ -87,7 +85,6 @@ pub(crate) fn new_text(changes: &[Change]) -> String {
     for change in changes {
         let lines = match change {
             Change::Same(lines) | Change::Added(lines) | Change::AddedNonOutput(lines) => lines,
-            Change::AddedShorthand => SHORTHAND,
             Change::Removed(_) => continue,
         };
         // The previous line may be a transcript's last one, which can lack its line ending.
@@ -174,7 +171,7 @@ impl Comparison {
     /// Returns the change that adds a printed part.
     pub(super) fn addition(&self, part: &Part<'_>) -> Change {
         if self.abbreviates && part.is_caution() {
-            Change::AddedShorthand
+            Change::AddedNonOutput(SHORTHAND.to_owned())
         } else {
             Change::Added(part.text.to_owned())
         }

@@ -258,7 +258,7 @@ impl Reader {
     }
 
     /// Reports an error if a line that will not run shows a step, for example behind a misspelt prompt.
-    fn report_stray(&mut self, index: usize, line: &str, place: Place) {
+    pub(super) fn report_stray(&mut self, index: usize, line: &str, place: Place) {
         if let Some(error) = stray::find(line, place) {
             self.fail(index, error);
         }

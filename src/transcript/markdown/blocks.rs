@@ -185,11 +185,7 @@ impl<'t> Region<'t> {
         for header in headers {
             let is_nested = notes.last().is_some_and(|(_, body)| body.contains(&header));
             let offset = self.starts.get(header).copied().unwrap_or_default();
-            let comment = parsed.comments.get(parsed.comments.partition_point(|it| it.end <= offset));
-            if is_nested
-                || is_code.get(header) == Some(&true)
-                || comment.is_some_and(|it| it.contains(&offset))
-            {
+            if is_nested || is_code.get(header) == Some(&true) || covers(&parsed.comments, offset) {
                 continue;
             }
 
@@ -227,13 +223,7 @@ impl<'t> Region<'t> {
                         if let CodeBlockKind::Fenced(info) = kind { Some(info.into_string()) } else { None };
                     let start = self.index(lines.start);
                     parsed.code.push(range);
-                    open = Some(CodeBlock {
-                        info,
-                        text: String::new(),
-                        start,
-                        lines: Vec::new(),
-                        may_be_prose: false,
-                    });
+                    open = Some(CodeBlock { info, start, ..CodeBlock::default() });
                 }
                 (Event::Text(content), Some(block)) => {
                     block.text.push_str(&content);
@@ -324,6 +314,13 @@ impl Parsed {
         }
         is_code
     }
+}
+
+/// Returns whether one of these ranges, which are in order, has the offset.
+pub(super) fn covers(ranges: &[Range<usize>], offset: usize) -> bool {
+    ranges
+        .get(ranges.partition_point(|range| range.end <= offset))
+        .is_some_and(|range| range.contains(&offset))
 }
 
 /// Returns whether a line begins a note, such as `!!! warning` or `???+ tip`, or a tab, such as `=== "Linux"`.

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::blocks::{Parsed, Region};
+use super::blocks::{Parsed, Region, covers};
 use super::directive::{PageDirective, is_unread_directive};
 use super::element::Element;
 use crate::runner::directive;
@@ -94,11 +94,4 @@ pub(crate) fn opens_comment(text: &str) -> bool {
 pub(crate) fn before_comment_end(line: &str) -> &str {
     let end = ["--->", HTML_CLOSE, JSX_CLOSE].iter().filter_map(|mark| line.find(mark)).min();
     end.and_then(|end| line.get(..end)).unwrap_or(line)
-}
-
-/// Returns whether one of these ranges, which are in order, has the offset.
-fn covers(ranges: &[Range<usize>], offset: usize) -> bool {
-    ranges
-        .get(ranges.partition_point(|range| range.end <= offset))
-        .is_some_and(|range| range.contains(&offset))
 }

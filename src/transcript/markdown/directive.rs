@@ -42,10 +42,6 @@ impl<'a> PageDirective<'a> {
             _ => None,
         }
     }
-
-    pub(super) fn is_variable(self) -> bool {
-        matches!(self, Self::Variable(_))
-    }
 }
 
 /// The characters at which the comments of other languages end: `*/`, `%}` and `%%`, `#}`, the `)`, quote or `]` of a

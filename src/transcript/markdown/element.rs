@@ -4,7 +4,7 @@ use super::stray::Place;
 use crate::transcript::finding::FindingKind;
 
 /// A fenced or indented block, also inside a list or a quotation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct CodeBlock {
     /// The text after the opening fence, such as `sh`. `None` for an indented block.
     pub info: Option<String>,

@@ -9,7 +9,7 @@ use super::element::{CodeBlock, Element, Stray};
 use super::placeholders::{MARKS, has_placeholder, unused_variables};
 use super::run_line::RunState;
 use super::spellings::placeholder_for;
-use super::stray::{self, Place};
+use super::stray::Place;
 use super::turns::Turns;
 use super::{LeftOut, Page, shell_line};
 use crate::runner::{Action, Directive, Impact, directive};
@@ -42,6 +42,7 @@ const OUTPUT_PHRASES: [&str; 15] = [
 ];
 
 /// The state while a page is read.
+#[derive(Default)]
 pub(super) struct Reader {
     pub(super) layout: Layout,
     pub(super) page: Page,
@@ -108,22 +109,8 @@ pub(crate) fn read(text: &str) -> (Layout, Vec<Turn>, Page) {
     };
     let original_lines: Vec<String> = layout.lines.iter_mut().map(respell).collect();
 
-    let mut reader = Reader {
-        layout,
-        page,
-        turns: Turns::default(),
-        pending: None,
-        is_skip_distant: false,
-        last_command: None,
-        last_skipped: None,
-        last_directive: None,
-        has_commands: elements.iter().any(has_prompt_or_run),
-        is_in_session: false,
-        lacks_output: false,
-        continued: None,
-        run_state: RunState::default(),
-        is_in_file: false,
-    };
+    let has_commands = elements.iter().any(has_prompt_or_run);
+    let mut reader = Reader { layout, page, has_commands, ..Reader::default() };
 
     for element in elements {
         reader.read(element);
@@ -298,8 +285,8 @@ impl Reader {
     fn read_block(&mut self, block: &CodeBlock) {
         let (index, mode) = self.pending.take().unwrap_or((block.start, Mode::Session));
         // A command in the line of the opening fence would not run.
-        if let Some(error) = block.info.as_deref().and_then(|info| stray::find(info, Place::Prose)) {
-            self.fail(block.start, error);
+        if let Some(info) = &block.info {
+            self.report_stray(block.start, info, Place::Prose);
         }
 
         if mode == Mode::Session && !self.is_session(block) {
@@ -352,9 +339,7 @@ impl Reader {
             if matches!(Action::in_line(line), Some(Action::Cluster(..))) {
                 self.page.quotes_test = true;
             }
-            if let Some(error) = stray::find(line, block.place()) {
-                self.fail(span.index, error);
-            }
+            self.report_stray(span.index, line, block.place());
         }
         // If the command above shows no output, and this block looks like output, the author has probably forgotten
         // `#! output`.

@@ -11,12 +11,9 @@ use crate::tools::{Tool, cmu};
 use crate::transcript::finding::FindingKind;
 use crate::transcript::line::{LineKind, is_continued, prompt_of};
 use crate::transcript::parsed::{Assignment, ParsedLine, Source};
-use crate::transcript::password::may_prompt;
+use crate::transcript::password::{MAX_PASSWORD_PROMPTS, may_prompt};
 use crate::transcript::read::layout::Role;
 use crate::ui::is_spaced_comment;
-
-/// The most password prompts that one command shows. A new password is typed twice.
-const MAX_PASSWORD_PROMPTS: usize = 2;
 
 impl Reader {
     pub(super) fn read_run_line(&mut self, index: usize, line: &str, source: Source) {

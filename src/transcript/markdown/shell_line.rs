@@ -205,22 +205,10 @@ pub(super) fn before_operator(line: &str) -> &str {
 /// Returns whether the last command of a pipeline is a plain `grep`, `egrep` or `pgrep`. A `|` in its quoted pattern is
 /// no pipe, as in `grep -E 'hsmd|key_mgmt_util'`.
 pub(super) fn ends_with_grep(line: &str) -> bool {
-    pipeline_parts(line).last().is_some_and(|part| {
-        ["grep", "egrep", "pgrep"].contains(&first_word(without_sudo(part)).0) && !needs_shell(part)
-    })
-}
-
-/// Splits a line at each unquoted `|`, up to a comment.
-fn pipeline_parts(line: &str) -> Vec<String> {
     let line = words(line).join(" ");
-    let pipes = bare_characters(&line).filter(|(_, it)| *it == '|').map(|(at, _)| at);
-    let mut parts = Vec::new();
-    let mut start = 0;
-    for end in pipes.chain([line.len()]) {
-        parts.extend(line.get(start..end).map(str::to_owned));
-        start = end + 1;
-    }
-    parts
+    let last_pipe = bare_characters(&line).filter(|(_, it)| *it == '|').last();
+    let command = line.get(last_pipe.map_or(0, |(at, _)| at + 1)..).unwrap_or_default();
+    ["grep", "egrep", "pgrep"].contains(&first_word(without_sudo(command)).0) && !needs_shell(command)
 }
 
 /// Returns the characters that are not quoted, escaped or in a placeholder, with their offsets.

@@ -57,11 +57,8 @@ impl Spellings {
 
     /// Returns a line with the usual spelling, unless it is a `#! var`.
     pub(super) fn usual(&self, line: &str) -> String {
-        if line
-            .find("#!")
-            .and_then(|at| PageDirective::parse(line.get(at..)?))
-            .is_some_and(PageDirective::is_variable)
-        {
+        let directive = line.find("#!").and_then(|at| PageDirective::parse(line.get(at..)?));
+        if matches!(directive, Some(PageDirective::Variable(_))) {
             return line.to_owned();
         }
         self.replaced(line, |_, placeholder| placeholder.to_owned())

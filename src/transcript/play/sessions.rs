@@ -48,47 +48,38 @@ pub(crate) fn play<S: Stage>(
     // A session borrows its console for as long as it is open, and any turn may start a session. So each turn gets a
     // console of its own, and all consoles read from the one player.
     let mut consoles = vec![&player; turns.len()];
-    let mut unused_consoles = consoles.iter_mut();
     let mut sessions = Sessions { open: Vec::new(), player: &player, journal, runner, pause };
-    let playback = run_turns(&player, turns, runner, |turn, next| match unused_consoles.next() {
-        Some(console) => sessions.take_turn(turn, next, console),
-        None => Ok(()),
-    });
+    let playback = sessions.run_turns(turns, &mut consoles);
     sessions.close(|_| true);
     playback
 }
 
-/// Runs the directives above each turn, and then calls `session` with the turn and the next one.
-fn run_turns<S: Stage>(
-    player: &RefCell<Player<S>>,
-    turns: &[Turn],
-    runner: &Runner,
-    mut session: impl FnMut(&Turn, Option<&Turn>) -> Result<(), Finding>,
-) -> Result<Playback, Finding> {
-    let journal = player.borrow().journal();
-    journal.join(runner);
-    for (index, turn) in turns.iter().enumerate() {
-        player.borrow_mut().play_until(turn.end);
-        if player.borrow().is_paused {
-            break;
-        }
-        player.borrow_mut().read_comments();
-        player.borrow_mut().evaluation.check_directives(&journal)?;
-        let has_lines = player.borrow().lines_left() > 0;
-        if has_lines && !journal.log().has_stopped {
-            session(turn, turns.get(index + 1))?;
-        }
-        if runner.guard.has_ended_run() {
-            player.borrow_mut().finish_turn_after_failed_login();
-        } else {
-            player.borrow_mut().finish_turn();
-        }
-        player.borrow_mut().evaluation.check_directives(&journal)?;
-    }
-    Ok(Playback::of_run(&journal, &mut player.borrow_mut().evaluation, runner))
-}
-
 impl<'s, S: Stage> Sessions<'s, S> {
+    /// Runs the directives above each turn, and then the turn's commands. `consoles` has a console for each turn.
+    fn run_turns(&mut self, turns: &[Turn], consoles: &'s mut [impl Console]) -> Result<Playback, Finding> {
+        let Self { player, runner, .. } = *self;
+        self.journal.join(runner);
+        for (index, (turn, console)) in turns.iter().zip(consoles).enumerate() {
+            player.borrow_mut().play_until(turn.end);
+            if player.borrow().is_paused {
+                break;
+            }
+            player.borrow_mut().read_comments();
+            player.borrow_mut().evaluation.check_directives(&self.journal)?;
+            let has_lines = player.borrow().lines_left() > 0;
+            if has_lines && !self.journal.log().has_stopped {
+                self.take_turn(turn, turns.get(index + 1), console)?;
+            }
+            if runner.guard.has_ended_run() {
+                player.borrow_mut().finish_turn_after_failed_login();
+            } else {
+                player.borrow_mut().finish_turn();
+            }
+            player.borrow_mut().evaluation.check_directives(&self.journal)?;
+        }
+        Ok(Playback::of_run(&self.journal, &mut player.borrow_mut().evaluation, runner))
+    }
+
     /// Runs a turn in the open session of its tool, or in a new session. Then closes the sessions that end before the
     /// `next` turn.
     fn take_turn(

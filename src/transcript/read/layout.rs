@@ -8,7 +8,7 @@ use crate::transcript::line::LineKind;
 use crate::transcript::parsed::ParsedLine;
 
 /// The lines of a file.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Layout {
     pub(crate) lines: Vec<Line>,
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use similar::ChangeTag;
 
-use crate::transcript::compare::part::{SHORTHAND, words};
+use crate::transcript::compare::part::words;
 use crate::transcript::compare::whole::{Change, differ, shortest_diff};
 use crate::transcript::journal::Entry;
 use crate::transcript::line::begins_output;
@@ -150,7 +150,6 @@ fn lines<'c>(changes: &'c [Change], starts: Option<&OutputStarts>) -> Vec<DiffLi
             Change::Same(text) => (ChangeTag::Equal, text.as_str()),
             Change::Removed(text) => (ChangeTag::Delete, text.as_str()),
             Change::Added(text) | Change::AddedNonOutput(text) => (ChangeTag::Insert, text.as_str()),
-            Change::AddedShorthand => (ChangeTag::Insert, SHORTHAND),
         };
         for text in text.split_inclusive('\n') {
             let number = old_offset + 1;

@@ -11,7 +11,7 @@ use crate::transcript::line::{
     LineKind, PROMPTS, answer, command, directive, is_password_prompt, redacted, tool_of, without_margin,
 };
 use crate::transcript::markdown::{PageDirective, before_comment_end, opens_comment};
-use crate::transcript::password::may_prompt;
+use crate::transcript::password::{MAX_PASSWORD_PROMPTS, may_prompt};
 use crate::ui::redact_complete_line;
 
 /// What replaces a password. Its length is fixed, so that it does not reveal the length of the password.
@@ -23,9 +23,6 @@ const MIN_PASSWORD_LENGTH: usize = 7;
 /// A password in prose may have punctuation around it, as in `**secret123**`. Up to this many punctuation characters
 /// are ignored on each side.
 const MAX_PUNCTUATION: usize = 4;
-
-/// The most passwords that one command prompts for: a new password, and its repetition.
-const MAX_PASSWORD_PROMPTS: i32 = 2;
 
 /// The passwords of one file.
 #[derive(Clone, Default)]
@@ -52,7 +49,7 @@ impl Mask {
         // The words that may be passwords, unless they turn out to be public.
         let mut suspects = Vec::new();
         // How many of the next lines may answer a password prompt.
-        let mut answers_due = 0;
+        let mut answers_due = 0_usize;
         let mut searched = HashSet::new();
         // Join continued lines, because a password may stand in the line below its flag.
         let text = files::with_line_feeds(&text).replace("\\\n>", " ").replace("\\\n", " ");
@@ -68,7 +65,7 @@ impl Mask {
             answers_due = match command_in(line) {
                 Some((tool, typed)) if may_prompt(tool, typed) => MAX_PASSWORD_PROMPTS,
                 Some(_) => 0,
-                None => 0.max(answers_due - 1),
+                None => answers_due.saturating_sub(1),
             };
 
             // Search each distinct line only once, since the output often repeats a line for each server.

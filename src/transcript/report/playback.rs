@@ -21,7 +21,7 @@ use crate::transcript::compare::whole::{Change, differ, new_text, removed_lines}
 use crate::transcript::failure::{Failure, FailureKind, UnplayedLine, UnplayedReason};
 use crate::transcript::finding::{Finding, FindingKind};
 use crate::transcript::form::Form;
-use crate::transcript::journal::{Entry, Journal, Log, Output};
+use crate::transcript::journal::{Entry, Journal, Log};
 use crate::transcript::line::{LineKind, is_ellipsis};
 use crate::transcript::missing_answer::InventedAnswer;
 use crate::transcript::parsed::Source;
@@ -221,7 +221,11 @@ fn take_unplayed_lines(log: &mut Log, compared: &[Vec<Change>], form: Form) -> V
     for (entry, changes) in log.entries.iter().zip(compared) {
         let Entry::Output(output) = entry else { continue };
         for (number, text) in removed_lines(output.number, changes) {
-            unplayed.extend(command_without_prompt(number, text, output, form));
+            // An expected line that was not printed may really be a command that lacks its prompt. An update would drop
+            // that command as outdated output.
+            if is_promptless(text, output, form.guess()) {
+                unplayed.push(UnplayedLine::without_prompt(number, text));
+            }
         }
     }
     unplayed.sort_by_key(|line| line.number);
@@ -321,14 +325,4 @@ fn never_fired(log: &Log) -> Vec<UnplayedLine> {
         UnplayedLine { number, reason, line: format!("#! {fault}") }
     };
     log.unfired.iter().flatten().map(locate).collect()
-}
-
-/// Reports an expected line that was not printed, if it is really a command that lacks its prompt. An update would drop
-/// that command as outdated output.
-fn command_without_prompt(number: usize, text: &str, output: &Output, form: Form) -> Option<UnplayedLine> {
-    is_promptless(text, output, form.guess()).then(|| UnplayedLine {
-        number,
-        reason: UnplayedReason::NoPrompt,
-        line: text.trim().to_owned(),
-    })
 }

@@ -7,7 +7,6 @@
 use std::mem;
 
 use super::playback::Playback;
-use crate::transcript::compare::part::SHORTHAND;
 use crate::transcript::compare::whole::Change;
 use crate::transcript::line::{LineKind, is_fence, resembles_input};
 use crate::transcript::read::layout::{Layout, Line, Role};
@@ -38,8 +37,7 @@ impl Layout {
                     let index = self.lines.len() - lines.len();
                     file.added.extend(text.lines().map(|line| new_line(index, line)));
                 }
-                Change::AddedNonOutput(comment) => file.added.push(comment.trim_end_matches('\n').to_owned()),
-                Change::AddedShorthand => file.added.push(SHORTHAND.trim_end().to_owned()),
+                Change::AddedNonOutput(line) => file.added.push(line.trim_end_matches('\n').to_owned()),
                 Change::Same(text) | Change::Removed(text) => {
                     for line in lines.by_ref().take(text.lines().count()) {
                         file.push(line, matches!(change, Change::Removed(_)));

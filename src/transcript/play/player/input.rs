@@ -98,7 +98,7 @@ impl<S: Stage> Player<S> {
     /// exact comparison restores the blank at the end of a prompt.
     fn record_typed_line(&mut self, at: usize, prompt: &str, typed: &str) {
         let shown = format!("{prompt}{typed}");
-        let is_exact = self.evaluation.strictness() == Strictness::Exact && prompt.ends_with(' ');
+        let is_exact = self.evaluation.comparison.strictness == Strictness::Exact && prompt.ends_with(' ');
         self.journal.log().keep(if is_exact { &shown } else { self.line_at(at) });
         self.next = at + 1;
     }

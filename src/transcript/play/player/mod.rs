@@ -21,7 +21,7 @@ use crate::tools::outcome::Outcome;
 use crate::transcript::banner::is_goodbye;
 use crate::transcript::compare::evaluation::Evaluation;
 use crate::transcript::compare::part::Strictness;
-use crate::transcript::failure::{UnplayedLine, UnplayedReason};
+use crate::transcript::failure::UnplayedLine;
 use crate::transcript::finding::{FindingKind, UNUSED_INPUT, prompt_mismatch};
 use crate::transcript::form::Form;
 use crate::transcript::journal::{Journal, Mark};
@@ -338,12 +338,7 @@ impl<S: Stage> Player<S> {
             None => lacks_prompt(line),
         };
         if is_command {
-            let line = line.trim().to_owned();
-            self.journal.log().unplayed.push(UnplayedLine {
-                number: at + 1,
-                reason: UnplayedReason::NoPrompt,
-                line,
-            });
+            self.journal.log().unplayed.push(UnplayedLine::without_prompt(at + 1, line));
         }
     }
 
