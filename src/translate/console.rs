@@ -96,7 +96,7 @@ fn on_clusters(name: &str, words: &Words<'_>, command: &Command, state: &mut Sta
     }
     let servers = state.selected_server.map_or_else(|| state.sync_servers.clone(), |server| vec![server]);
     let ids: Vec<String> =
-        servers.into_iter().map(|server| state.setting_variable(Origin::Cluster(server))).collect();
+        servers.into_iter().map(|server| state.variable(Origin::Cluster(server))).collect();
     ids.iter().flat_map(|id| lines.iter().map(|line| line.clone().with("--cluster-id", id))).collect()
 }
 
@@ -265,8 +265,7 @@ fn replicate(name: &str, words: &Words<'_>, command: &Command, state: &mut State
         }
         Line::new("user replicate").with("--username", &user_name).with("--role", role)
     };
-    let [from, to] =
-        [source, destination].map(|server| (server, state.setting_variable(Origin::Cluster(server))));
+    let [from, to] = [source, destination].map(|server| (server, state.variable(Origin::Cluster(server))));
     let line = line.with("--source-cluster-id", &from.1).with("--destination-cluster-id", &to.1);
     state.copy_routes.insert([from, to]);
     vec![if is_confirmed { line.and(["--replace"]) } else { line }]

@@ -63,6 +63,7 @@ mod words;
 
 use std::collections::BTreeMap;
 
+use crate::hsms::Site;
 use crate::tools::Successor;
 use crate::tools::advice::successor::successor;
 use crate::tools::grammar::{Kind, ParsedArgs, Table, split};
@@ -101,8 +102,9 @@ pub struct Translation {
 struct Translated {
     /// The marker of the variable that names the session's configuration file.
     config: Option<String>,
-    /// Whether the session copies users or keys between servers, with `syncUser` or `syncKey`.
-    is_cross_cluster: bool,
+    /// The development cluster on which a check runs the session. A session that copies between servers needs the
+    /// original cluster and its clone. `None` selects both.
+    site: Option<Site>,
     /// One step for each command.
     steps: Vec<Step>,
 }
@@ -240,7 +242,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
     state.selected_server = None;
     state.is_confirmed = session.is_confirmed;
     state.sync_servers = sync_servers(session);
-    let config = session.config.clone().map(|path| state.setting_variable(Origin::Config(path)));
+    let config = session.config.clone().map(|path| state.variable(Origin::Config(path)));
 
     let mut has_quit = false;
     let step = |command: &Command| {
@@ -268,7 +270,7 @@ fn translate(session: &Session, state: &mut State) -> Translated {
         }
     };
     let steps = session.commands.iter().map(step).collect();
-    Translated { config, is_cross_cluster: state.is_cross_cluster(), steps }
+    Translated { config, site: (!state.is_cross_cluster()).then_some(Site::Original), steps }
 }
 
 /// Returns the servers that a session copies from or to.

@@ -28,13 +28,6 @@ const INHERIT_ERREXIT: &str = "shopt -s inherit_errexit 2> /dev/null || true\n";
 /// The end of a call that other calls follow. A later session may delete a key that this one has failed to export.
 const EXIT_ON_FAILURE: &str = " || exit";
 
-/// The shell code that replaces one old script.
-struct Rendered {
-    text: String,
-    /// Whether the code contains an `exit`, which would also skip the scripts that follow.
-    has_exit: bool,
-}
-
 impl Translation {
     /// Returns the translation as a shell script.
     #[must_use]
@@ -42,13 +35,9 @@ impl Translation {
         let mut shebang = "#!/bin/sh".to_owned();
         let mut body = String::new();
         for (index, (source, sessions)) in self.sources.iter().zip(&self.sessions).enumerate() {
-            let Rendered { mut text, has_exit } = match &source.shell {
-                Some(shell) => {
-                    Rendered { text: with_calls_replaced(source, shell, sessions), has_exit: shell.has_exit }
-                }
-                None => {
-                    Rendered { text: standalone(source, sessions, self.sources.len() > 1), has_exit: false }
-                }
+            let mut text = match &source.shell {
+                Some(shell) => with_calls_replaced(source, shell, sessions),
+                None => standalone(source, sessions, self.sources.len() > 1),
             };
             if index == 0
                 && let Some((first_line, rest)) = text.split_once('\n')
@@ -57,6 +46,8 @@ impl Translation {
                 shebang = first_line.to_owned();
                 text = rest.to_owned();
             }
+            // An `exit` in the script would also skip the scripts that follow.
+            let has_exit = source.shell.as_ref().is_some_and(|shell| shell.has_exit);
             let is_followed = index + 1 < self.sources.len();
             let needs_errexit = needs_errexit(index, source);
             if needs_errexit {
@@ -129,7 +120,7 @@ impl Variable {
     fn presence_check(&self) -> String {
         let meaning = match &self.origin {
             Origin::Password((user_type, name), _) => format!("the password of {user_type} {name}"),
-            Origin::File(path) => format!("the password in {path}"),
+            Origin::File(_, path) => format!("the password in {path}"),
             Origin::Config(path) => format!("the cloudhsm-cli configuration for the HSMs in {path}"),
             Origin::Cluster(server) => format!("the ID of the cluster with server {server}"),
         };

@@ -31,8 +31,8 @@ pub(crate) struct Variable {
 pub(super) enum Origin {
     /// A user's password, with its value if the old script contains it.
     Password(User, Option<Secret>),
-    /// The password in this file.
-    File(String),
+    /// A user's password, which is in this file.
+    File(User, String),
     /// The `cloudhsm-cli` configuration that replaces this configuration file.
     Config(String),
     /// The ID of this server's cluster.
@@ -150,7 +150,7 @@ impl State {
         let password = match (words.value("-env"), words.value("-file"), latest) {
             (Some(name), ..) if is_identifier(name) => marker(name),
             (_, Some(path), _) if !path.starts_with("/dev/") => {
-                self.variable(Origin::File(path.to_owned()), user)
+                self.variable(Origin::File(user.clone(), path.to_owned()))
             }
             // The password is missing, or joins a variable with other text.
             _ if typed.is_empty() || (has_variable(typed) && pieces(typed).count() > 1) => {
@@ -160,12 +160,12 @@ impl State {
             _ if has_variable(typed) => typed.to_owned(),
             // A saved session shows only stars. Assume that a login uses the user's latest password.
             (_, _, Some(latest)) if is_masked(typed) && !is_new => latest,
-            _ if is_masked(typed) => self.variable(Origin::Password(user.clone(), None), user),
+            _ if is_masked(typed) => self.variable(Origin::Password(user.clone(), None)),
             _ => {
                 if is_new && (!(8..=32).contains(&typed.chars().count()) || typed.contains(':')) {
                     self.record_gap("cloudhsm-cli requires 8 to 32 characters in a password, and no colon");
                 }
-                self.variable(Origin::Password(user.clone(), Some(Secret::new(typed.to_owned()))), user)
+                self.variable(Origin::Password(user.clone(), Some(Secret::new(typed.to_owned()))))
             }
         };
 
@@ -174,15 +174,13 @@ impl State {
         password
     }
 
-    /// Returns the marker of the variable with this origin, and creates the variable if needed. `user` matters only for
-    /// passwords.
-    pub(super) fn variable(&mut self, origin: Origin, user: &User) -> String {
+    /// Returns the marker of the variable with this origin, and creates the variable if needed.
+    pub(super) fn variable(&mut self, origin: Origin) -> String {
         let identity = origin.identity();
         if let Some(known) = identity.as_ref().and_then(|identity| self.by_origin.get(identity)) {
             return marker(known);
         }
 
-        let (user_type, user_name) = user;
         // For example, `web-1` becomes `WEB_1`.
         let as_name_part = |text: &str| {
             substitute(text, |variable| variable.name.to_owned())
@@ -190,7 +188,7 @@ impl State {
                 .to_uppercase()
         };
         let base = match &origin {
-            Origin::Password(..) | Origin::File(_) => {
+            Origin::Password((user_type, user_name), _) | Origin::File((user_type, user_name), _) => {
                 format!("{user_type}_{}_PASSWORD", as_name_part(user_name))
             }
             Origin::Config(path) => format!(
@@ -212,11 +210,6 @@ impl State {
         self.by_origin.extend(identity.map(|identity| (identity, name.clone())));
         self.variables.push(Variable { name: name.clone(), origin });
         marker(&name)
-    }
-
-    /// Returns the marker of the variable for a configuration file or a cluster's ID. It belongs to no user.
-    pub(super) fn setting_variable(&mut self, origin: Origin) -> String {
-        self.variable(origin, &(UserType::Unknown, String::new()))
     }
 
     /// Records that this user must exist before the script runs, unless the script has created the user. `password` is
@@ -310,7 +303,7 @@ impl Origin {
             Self::Password(user, password) => {
                 format!("password {} {}", identity(user), password.as_ref()?.expose())
             }
-            Self::File(path) => format!("file {path}"),
+            Self::File(_, path) => format!("file {path}"),
             Self::Config(path) => format!("config {path}"),
             Self::Cluster(server) => format!("cluster {server}"),
         })

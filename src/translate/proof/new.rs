@@ -11,7 +11,6 @@ use tempfile::NamedTempFile;
 use super::preparation::PreparedCluster;
 use super::{ProofError, SCRATCH};
 use crate::executable;
-use crate::hsms::Site;
 use crate::tools::Tool;
 use crate::translate::line::quoted;
 use crate::translate::output::call;
@@ -31,9 +30,7 @@ pub(super) fn run(
     let cli = executable::path()?.with_file_name(Tool::Cli.name());
     let cli_directory = cli.parent().filter(|_| cli.is_file()).ok_or(ProofError::NoCli)?;
 
-    // A session that copies between servers needs the original cluster and its clone. `None` selects both.
-    let site = (!translated.is_cross_cluster).then_some(Site::Original);
-    let config = prepared.runner.clusters.cli_config(site)?.display().to_string();
+    let config = prepared.runner.clusters.cli_config(translated.site)?.display().to_string();
     let path = format!("{}:{}", cli_directory.display(), env::var("PATH").unwrap_or_default());
     let config_variables =
         translation.state.variables.iter().filter(|variable| matches!(variable.origin, Origin::Config(_)));

@@ -5,7 +5,6 @@ use std::{io, mem};
 
 use super::ProofError;
 use super::preparation::PreparedCluster;
-use crate::hsms::Site;
 use crate::runner::{self, OnError, SessionOptions};
 use crate::tools::cmu::Caution;
 use crate::tools::command_log::is_masked;
@@ -94,10 +93,8 @@ fn run_session(
         runs
     };
 
-    // A session that copies between servers needs the original cluster and its clone. `None` selects both.
-    let site = (!translated.is_cross_cluster).then_some(Site::Original);
     Ok(prepared.runner.session(
-        (session.tool, site),
+        (session.tool, translated.site),
         &mut console,
         SessionOptions { caution, ..SessionOptions::default() },
         run_commands,

@@ -93,7 +93,7 @@ impl PreparedCluster {
         for variable in &state.variables {
             let value = match &variable.origin {
                 Origin::Password(_, value) => value.as_ref().map(|value| value.expose().to_owned()),
-                Origin::File(path) => files::read_line(path).ok().map(|line| line.to_string()),
+                Origin::File(_, path) => files::read_line(path).ok().map(|line| line.to_string()),
                 Origin::Cluster(server) => Some(self.runner.clusters.site_of(*server).id().to_owned()),
                 Origin::Config(_) => None,
             };
@@ -174,7 +174,7 @@ impl PreparedCluster {
         let indexes_in_clone =
             translation.state.variables.iter().filter_map(|variable| match variable.origin {
                 Origin::Cluster(server) => u32::try_from(server).ok()?.checked_sub(nodes),
-                Origin::Password(..) | Origin::File(_) | Origin::Config(_) => None,
+                Origin::Password(..) | Origin::File(..) | Origin::Config(_) => None,
             });
         lines.extend(indexes_in_clone.max().map(|last| format!("#! clone {}", last.saturating_add(1))));
 

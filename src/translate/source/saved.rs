@@ -92,12 +92,11 @@ fn type_command(source: &mut Source, started: Option<Session>, tool: Tool, (numb
 /// `configure-cli` do.
 fn is_reconfiguration(line: &str) -> bool {
     let words: Vec<&str> = line.split_ascii_whitespace().collect();
-    let is_call = |pair: &[&str]| {
-        let [program, option] = pair else { return false };
+    let is_call = |[program, option]: &[&str; 2]| {
         let name = program.rsplit('/').next().unwrap_or_default();
         name.starts_with("configure-") || (name == "configure" && option.starts_with('-'))
     };
-    words.windows(2).any(is_call)
+    words.array_windows().any(is_call)
 }
 
 impl OutputReader {

@@ -37,11 +37,7 @@ impl<'t> ShellScript<'t> {
             return Err(UNSUPPORTED_ARGUMENTS);
         }
 
-        let values: Vec<String> = nodes
-            .iter()
-            .map(|node| word(self.text(*node)))
-            .collect::<Option<_>>()
-            .ok_or(UNSUPPORTED_EXPANSION)?;
+        let values = self.values(&nodes)?;
         let has_sudo = values.first().is_some_and(|first| first == "sudo");
         let program_at = usize::from(has_sudo);
         let program = values.get(program_at).and_then(|program| self.resolved(program));
@@ -81,6 +77,11 @@ impl<'t> ShellScript<'t> {
         Ok(Session { call: Some(call), ..session })
     }
 
+    /// Evaluates the words of a command.
+    fn values(&self, words: &[Node<'t>]) -> Result<Vec<String>, &'static str> {
+        words.iter().map(|node| word(self.text(*node)).ok_or(UNSUPPORTED_EXPANSION)).collect()
+    }
+
     /// Returns a session without commands, for a call with these arguments.
     fn session(&self, tool: Tool, options: &[String]) -> Result<Session, &'static str> {
         let is_yes = |word: &String| tool == Tool::Cmu && ["-y", "--yes"].contains(&word.as_str());
@@ -107,11 +108,7 @@ impl<'t> ShellScript<'t> {
         let end = document.unwrap_or(pipe).prev_sibling().ok_or(UNSUPPORTED_INPUT)?.end_byte();
         let producer = self.commands_by_end.get(&end).ok_or(UNSUPPORTED_INPUT)?;
 
-        let values: Vec<String> = words(*producer)
-            .iter()
-            .map(|node| word(self.text(*node)))
-            .collect::<Option<_>>()
-            .ok_or(UNSUPPORTED_EXPANSION)?;
+        let values = self.values(&words(*producer))?;
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
         // The only redirection that the producer may have is its here-document.
         let has_other_input_or_output = pipe_before(*producer).is_some()
@@ -131,30 +128,19 @@ impl<'t> ShellScript<'t> {
             (["echo", words @ ..], None) if words.first().is_none_or(|word| !word.starts_with('-')) => {
                 words.join(" ")
             }
-            (["printf", "%s\\n", lines @ ..], None) => {
-                return Self::type_lines(&lines.join("\n"), *producer, session, call);
-            }
+            (["printf", "%s\\n", lines @ ..], None) => lines.join("\n"),
             (["printf", format], None) if !format.contains('%') => {
                 through_printf(format, LIKE_PRINTF_FORMAT).replace("\\n", "\n")
             }
             _ => return Err(UNSUPPORTED_INPUT),
         };
 
-        if typed.contains('\\') {
+        let is_verbatim = matches!(values.as_slice(), ["printf", "%s\\n", ..]);
+        if !is_verbatim && typed.contains('\\') {
             return Err("a backslash that echo or printf may interpret");
         }
-        Self::type_lines(&typed, *producer, session, call)
-    }
-
-    /// Adds `text` to the session as its input. `producer` is the `echo` or `printf` command that prints the text. The
-    /// translation replaces that command too, so the call's range is extended to include it.
-    fn type_lines(
-        text: &str,
-        producer: Node<'_>,
-        session: &mut Session,
-        call: &mut ToolCall,
-    ) -> Result<(), &'static str> {
-        text.lines().for_each(|line| session.type_line(*lines(producer).start(), line));
+        typed.lines().for_each(|line| session.type_line(*lines(*producer).start(), line));
+        // The translation replaces the producer, too, so the call's range is extended to include it.
         call.words.start = producer.start_byte();
         Ok(())
     }

@@ -266,8 +266,7 @@ impl<'t> ShellScript<'t> {
         let is_alias =
             |name: &str| self.value_of(name).and_then(Tool::named).is_some_and(|tool| tool != Tool::Cli);
         let is_alias_definition = |node: Node<'_>| {
-            node.kind() == "variable_assignment"
-                && node.child_by_field_name("name").is_some_and(|name| is_alias(self.text(name)))
+            node.kind() == "variable_assignment" && self.field(node, "name").is_some_and(is_alias)
         };
         let mut outputs = Outputs::default();
         let mut only_prints_message = |node: Node<'t>| {
