@@ -150,7 +150,7 @@ async fn prune(engine: &Engine, from: AuditHead, to: AuditHead) -> Result<(), St
 async fn reload_members(hsm: &Shared, directory: &Path) -> Result<(), String> {
     let members = read_settings(directory).map_err(|error| error.to_string())?.members;
     tracing::info!(hsm_id = %hsm.hsm_id, members = members.len(), "the members have changed");
-    // Replication, which is `part`, and the engine each have a list of the members.
+    // Replication and the engine each have a list of the members.
     hsm.replication.set_members(&members);
     hsm.engine.set_members(members).await;
     // The status itself is not needed. The request waits behind a queued change of the members, so that clients get the

@@ -68,14 +68,13 @@ impl Paths {
         // Use absolute paths, which stay valid if the working directory changes.
         let paths = Self(dir.canonicalize().map_err(failed)?);
         let file = paths.0.join(FILE);
-        let is_new = !file.exists();
         // A directory without a state file may have only the service's own entries, which remain if the first start was
         // interrupted, or if the state file was lost. They include the temporary file to which the state is written,
         // whose name begins with `.tmp`.
         let is_foreign =
             |name: &str| ![LOCK, CLUSTERS, BACKUPS, UNLISTED].contains(&name) && !name.starts_with(".tmp");
         let mut entries = fs::read_dir(dir).map_err(failed)?.flatten();
-        if is_new && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
+        if !file.exists() && entries.any(|entry| is_foreign(&entry.file_name().to_string_lossy())) {
             return Err(OpenError::Foreign(dir.to_owned()));
         }
 
@@ -89,11 +88,10 @@ impl Paths {
         for name in [CLUSTERS, BACKUPS] {
             create_private_directory(&paths.0.join(name)).map_err(failed)?;
         }
-        let state = if is_new { State::default() } else { read_state(&file)? };
-        if is_new {
-            paths.save(&state)?;
+        if !file.exists() {
+            paths.save(&State::default())?;
         }
-        Ok((paths, state, lock))
+        Ok((paths, read_state(&file)?, lock))
     }
 
     pub(super) fn save(&self, state: &State) -> Result<(), WriteError> {
