@@ -192,9 +192,7 @@ fn commit(plan: Plan) -> Result<(), ProgramError> {
     ui::warn(PROGRAM, &plan.warnings);
     for replacement in plan.replacements {
         print(replacement.announcement().as_bytes())?;
-        if let Some(warning) = replacement.commit()? {
-            ui::report(&format!("{PROGRAM}: {warning}"));
-        }
+        ui::warn(PROGRAM, replacement.commit()?.as_slice());
     }
     Ok(())
 }
