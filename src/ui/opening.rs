@@ -30,21 +30,21 @@ impl Lines {
     }
 
     /// Returns a script that reads these lines, and discards its output until it is given a writer.
-    pub(crate) fn into_script(self, language: &Language) -> Script<Box<dyn Read>, io::Sink> {
+    pub(crate) fn into_script(self, language: &Language) -> Script {
         let (input, origin): (Box<dyn Read>, Origin) = match self {
             Self::Stdin => (Box::new(io::stdin()), Origin::StandardInput),
             Self::Named { name, lines } => (lines, Origin::Named(name)),
         };
-        Script::new(input, io::sink(), language.redact, EchoedBy::Console)
+        silent_script(input, language.redact, EchoedBy::Console)
             .named(origin)
             .skipping_answers(language.is_answer)
     }
 }
 
 /// Returns a script that reads these sources in turn, and discards its output until it is given a writer.
-pub(crate) fn script_of(sources: Vec<Source>, language: &Language) -> Script<Box<dyn Read>, io::Sink> {
+pub(crate) fn script_of(sources: Vec<Source>, language: &Language) -> Script {
     let no_input: Box<dyn Read> = Box::new(io::empty());
-    Script::new(no_input, io::sink(), language.redact, EchoedBy::Console)
+    silent_script(no_input, language.redact, EchoedBy::Console)
         .reading(sources)
         .skipping_answers(language.is_answer)
 }
@@ -65,7 +65,7 @@ pub(crate) fn is_at_terminal() -> bool {
 /// Opens the console for a script. If it is quiet, it prints only its commands' text, without prompts and without the
 /// echo of its lines.
 pub(crate) fn open_script(
-    script: Script<Box<dyn Read>, io::Sink>,
+    script: Script,
     output: Output,
     verbosity: Verbosity,
     interrupt: &Interrupt,
@@ -90,7 +90,7 @@ pub(crate) fn open_split(
     interrupt: &Interrupt,
     prompts: impl Write + 'static,
 ) -> io::Result<Box<dyn Console>> {
-    let script = Script::new(io::stdin(), io::sink(), redact, stdin_echo()).named(Origin::StandardInput);
+    let script = silent_script(io::stdin(), redact, stdin_echo()).named(Origin::StandardInput);
     on_standard_output(script.with_visible_password_prompts(), Format::Separate(Box::new(prompts)), interrupt)
 }
 
@@ -125,17 +125,22 @@ pub(crate) fn open_for_command(
     on_standard_output(stdin_script(&language).with_visible_password_prompts(), Format::Text, interrupt)
 }
 
-fn stdin_script(language: &Language) -> Script<io::StdinLock<'static>, io::Sink> {
-    let script = Script::new(io::stdin().lock(), io::sink(), language.redact, stdin_echo());
+fn stdin_script(language: &Language) -> Script<io::StdinLock<'static>> {
+    let script = silent_script(io::stdin().lock(), language.redact, stdin_echo());
     script.named(Origin::StandardInput).skipping_answers(language.is_answer)
+}
+
+/// Returns a script that discards its output until it is given a writer.
+fn silent_script<R: Read>(input: R, redact: Redact, echoed_by: EchoedBy) -> Script<R> {
+    Script::new(input, Box::new(io::sink()), redact, echoed_by)
 }
 
 /// Makes the script write to standard output in this format, and starts its signal handling.
 fn on_standard_output(
-    script: Script<impl Read + 'static, io::Sink>,
+    script: Script<impl Read + 'static>,
     format: Format,
     interrupt: &Interrupt,
 ) -> io::Result<Box<dyn Console>> {
-    let script = script.with_output(LineWriter::new(Stream::Output), format);
+    let script = script.with_output(Box::new(LineWriter::new(Stream::Output)), format);
     Ok(Box::new(script.with_signals(SignalWatch::start(interrupt.clone())?)))
 }

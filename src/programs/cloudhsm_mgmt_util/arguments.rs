@@ -1,7 +1,7 @@
 //! The command-line arguments of `cloudhsm_mgmt_util`.
 
 use std::ffi::OsString;
-use std::io::{self, IsTerminal, Read, Sink};
+use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process;
 
@@ -171,7 +171,7 @@ impl Arguments {
     ///
     /// If a file cannot be read, if `--output json` is combined with commands that are typed at a terminal, or if
     /// `--prompt` cannot follow the script.
-    pub(super) fn script(&self, language: &Language) -> Result<Script<Box<dyn Read>, Sink>, ProgramError> {
+    pub(super) fn script(&self, language: &Language) -> Result<Script, ProgramError> {
         if self.prompt && self.output == Output::Json {
             return Err(PromptError::Json.into());
         }

@@ -3,7 +3,7 @@
 use super::failure_summary::summarize_failure;
 use super::faulty_line::Explanation;
 use super::second_factor::path_in;
-use super::{COMMANDS, Outcome, SyntaxCheck, Tally};
+use super::{COMMANDS, Mode, Outcome, Stop, SyntaxCheck, Tally};
 use crate::tools::grammar::split;
 use crate::ui::{ConsoleOutput, report};
 
@@ -45,7 +45,12 @@ impl SyntaxCheck {
             }
         };
 
-        let Err(stop) = action.check(self) else { return Outcome::Done };
+        let needs_server_mode = command.permission.is_some_and(|it| it.needs_server_mode);
+        let checked = match self.mode {
+            Mode::Global if needs_server_mode => Err(Stop::not_in_server_mode()),
+            Mode::Global | Mode::Server | Mode::Either => action.check(self),
+        };
+        let Err(stop) = checked else { return Outcome::Done };
         for message in summarize_failure(command.name, &stop, stop.outcome(), &Tally::default()) {
             self.script.report_failure(&message);
         }

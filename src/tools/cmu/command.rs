@@ -21,6 +21,7 @@ pub trait Action {
 
     /// Checks the command for `--syntax-check`, without running it. This makes the checks of [`run`](Self::run) that
     /// need neither an HSM nor a file, and consumes the lines of the script that answer the command's prompts.
+    /// The caller has already checked for server mode, if the command's permission requires that mode.
     ///
     /// # Errors
     ///

@@ -1,15 +1,13 @@
 //! `--syntax-check` for this tool's commands: finds the errors in a script that show without an HSM and without opening
 //! a file.
 
-use std::io::{Read, Sink};
-
 use super::prompt::CONTINUE;
 use super::{Caution, Stop, Tally, caution};
 use crate::ui::{Script, Verbosity};
 
 /// The state of a syntax check, which [`Action::check`](super::Action::check) gets in place of a session.
 pub struct SyntaxCheck {
-    pub(crate) script: Script<Box<dyn Read>, Sink>,
+    pub(crate) script: Script,
     pub(crate) caution: Caution,
     pub(crate) mode: Mode,
     /// Whether the variables of `-env` are checked, too. That suits only a check whose script is about to run.
@@ -32,7 +30,7 @@ pub(crate) enum Mode {
 }
 
 impl SyntaxCheck {
-    pub(crate) fn new(script: Script<Box<dyn Read>, Sink>) -> Self {
+    pub(crate) fn new(script: Script) -> Self {
         Self {
             script,
             caution: Caution::Asked,
@@ -54,9 +52,5 @@ impl SyntaxCheck {
                 &mut Tally::default(),
             )),
         }
-    }
-
-    pub(super) fn require_server_mode(&self) -> Result<(), Stop> {
-        if self.mode == Mode::Global { Err(Stop::not_in_server_mode()) } else { Ok(()) }
     }
 }

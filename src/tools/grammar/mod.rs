@@ -67,7 +67,7 @@ pub struct Permission {
     /// The command's quorum service, that is, the class of operations that decides which approvals it needs.
     pub service: Option<Service>,
     /// Whether the command works only in the console's server mode.
-    needs_server_mode: bool,
+    pub(crate) needs_server_mode: bool,
 }
 
 impl Permission {

@@ -46,7 +46,7 @@ pub(crate) use sources::{ScriptDirectory, Source};
 const MAX_SKIPPED: usize = 10_000;
 
 /// Reads a script, and prints the session as a terminal would show it, with secrets redacted.
-pub struct Script<R, W> {
+pub struct Script<R = Box<dyn io::Read>, W = Box<dyn Write>> {
     input: TextReader<R>,
     /// The sources that follow `input`.
     later_sources: VecDeque<Source<R>>,
@@ -152,37 +152,10 @@ impl<R: io::Read, W: Write> Script<R, W> {
         }
     }
 
-    /// Returns a new script with this one's input and settings, which writes to `output` in this format.
-    pub(super) fn with_output<V: Write>(self, output: V, format: Format) -> Script<R, V> {
-        Script {
-            input: self.input,
-            later_sources: self.later_sources,
-            is_in_file: self.is_in_file,
-            has_stdin_source: self.has_stdin_source,
-            precedes_prompt: self.precedes_prompt,
-            directory: self.directory,
-            carry_over: self.carry_over,
-            output: Output::new(output, format),
-            redact: self.redact,
-            is_answer: self.is_answer,
-            echoed_by: self.echoed_by,
-            after_return: self.after_return,
-            lost: self.lost,
-            closed_at: self.closed_at,
-            is_in_command: self.is_in_command,
-            is_quitting: self.is_quitting,
-            origin: self.origin,
-            line_number: self.line_number,
-            last_line: self.last_line,
-            command_line_number: self.command_line_number,
-            signals: self.signals,
-            pushed_back: self.pushed_back,
-            passwords: self.passwords,
-            is_prompt_open: self.is_prompt_open,
-            type_ahead: self.type_ahead,
-            directives: self.directives,
-            progress: self.progress,
-        }
+    /// Makes the script write to `output` in this format.
+    #[must_use]
+    pub(super) fn with_output(self, output: W, format: Format) -> Self {
+        Self { output: Output::new(output, format), ..self }
     }
 
     /// Makes the script end when `signals` catches a signal.

@@ -1,7 +1,5 @@
 //! Reads one script as a session would, and reports its faulty lines.
 
-use std::io::{Read, Sink};
-
 use crate::programs::cloudhsm_mgmt_util::PROGRAM;
 use crate::runner::{Action, Directive, Impact, SessionArguments, SessionOptions, code};
 use crate::tools::Tool;
@@ -32,7 +30,7 @@ pub(super) enum Line {
 }
 
 /// Checks a script that starts with these options.
-pub(super) fn check(script: Script<Box<dyn Read>, Sink>, options: SessionArguments) -> Verdict {
+pub(super) fn check(script: Script, options: SessionArguments) -> Verdict {
     let mut lines = Lines::new(script, options, &Tool::Cmu.session_rules(MissingPassword::IsAssumed));
     let mut verdict = Verdict { exit_code: 0, has_command: false };
 
@@ -62,11 +60,7 @@ pub(super) fn check(script: Script<Box<dyn Read>, Sink>, options: SessionArgumen
 }
 
 impl Lines {
-    pub(super) fn new(
-        mut script: Script<Box<dyn Read>, Sink>,
-        options: SessionArguments,
-        rules: &SessionRules,
-    ) -> Self {
+    pub(super) fn new(mut script: Script, options: SessionArguments, rules: &SessionRules) -> Self {
         script.carry_over().begin_session(options.unattended_options());
         script.notify(Event::SessionBegins(rules));
         Self { check: SyntaxCheck::new(script), options }

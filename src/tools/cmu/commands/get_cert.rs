@@ -2,7 +2,7 @@
 
 use crate::tools::cmu::failure::print_failure;
 use crate::tools::cmu::fan_out::read::send_to_all;
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::outcome::Origin;
 use crate::tools::sdk3::{OutputFile, certificate_kind};
@@ -70,9 +70,5 @@ impl Action for GetCert {
         }
         session.console.print("getCert Success\n");
         Ok(())
-    }
-
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.require_server_mode()
     }
 }

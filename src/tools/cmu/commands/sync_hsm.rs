@@ -26,7 +26,7 @@ use crate::tools::cmu::transfer::summary::{
     describe_result, findings, format_verdict, json_data, print_plans,
 };
 use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_objects, execute_plans};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Permission};
 use client::interrupt::Interrupt;
 use protocol::Refusal;
@@ -147,10 +147,6 @@ impl Action for SyncHsm {
         sync.pass_on_history(&plans)?;
         let remaining_plans = sync.report_and_plan_again(&plans, &results);
         sync.finish(&results, &remaining_plans, covers_all_servers)
-    }
-
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.require_server_mode()
     }
 }
 

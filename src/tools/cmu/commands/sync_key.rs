@@ -6,7 +6,7 @@ use crate::tools::cmu::compare::{check_copied_key, obstacle_to_key, warn_after_k
 use crate::tools::cmu::fan_out::left_behind::warn_of_waiting_key;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report, copy_to_each};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use client::cluster::ServerError;
 use client::copying::Key;
@@ -76,10 +76,6 @@ impl Action for SyncKey {
             warn_of_waiting_key(session, source, handle, &others);
         }
         result
-    }
-
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.require_server_mode()
     }
 }
 

@@ -8,7 +8,7 @@ use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::compare::{check_copied_user, warn_of_other_id};
 use crate::tools::cmu::fan_out::left_behind::{UserChange, warn_after_user_change};
 use crate::tools::cmu::transfer::route::{CopyPhase, CopyRoute, SyncCommand, copy_and_report, copy_to_each};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
+use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
 use crate::ui::sanitize::shown;
 use client::cluster::ServerError;
@@ -76,10 +76,6 @@ impl Action for SyncUser {
             }
         }
         result
-    }
-
-    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
-        check.require_server_mode()
     }
 }
 
