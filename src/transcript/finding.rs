@@ -148,12 +148,10 @@ pub(crate) enum FindingKind {
     /// A page has checked nothing. A *hidden line* is a `#! run COMMAND`.
     #[error("it runs no command that readers see, and shows the output of no hidden line")]
     OnlyHidden,
-    /// The runner's guard has refused a command. The text says why.
+    /// The runner's guard has refused a command, or a change has missed a member of the cluster that the configuration
+    /// lacks. The text says which.
     #[error("{0}")]
-    Withheld(String),
-    /// A change has missed a member of the cluster that the configuration lacks. The text says so.
-    #[error("{0}")]
-    MissedMember(String),
+    UnacceptableFailure(String),
     #[error("the file fails, because it has a warning")]
     WarnedAtRun,
     #[error("stopped here, because a login has failed, and {LOCKOUT}")]

@@ -339,14 +339,10 @@ impl Log {
             return;
         };
         // The output may show neither of these, and neither can be accepted.
-        match &result.error {
-            Some(error) if error.kind == ErrorKind::Withheld => {
-                self.findings.push(FindingKind::Withheld(error.message.clone()).at(command.number));
-            }
-            Some(error) if error.kind == ErrorKind::MissedMembers => {
-                self.findings.push(FindingKind::MissedMember(error.message.clone()).at(command.number));
-            }
-            Some(_) | None => {}
+        if let Some(error) = &result.error
+            && matches!(error.kind, ErrorKind::Withheld | ErrorKind::MissedMembers)
+        {
+            self.findings.push(FindingKind::UnacceptableFailure(error.message.clone()).at(command.number));
         }
         command.result = result;
         command.has_wrong_user_id = command.result.outcome == Outcome::Failed

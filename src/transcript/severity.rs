@@ -78,8 +78,7 @@ impl FindingKind {
             | Self::NoCommand
             | Self::OnlyQuit
             | Self::OnlyHidden
-            | Self::Withheld(_)
-            | Self::MissedMember(_)
+            | Self::UnacceptableFailure(_)
             | Self::WarnedAtRun
             | Self::FailedLogin
             | Self::AfterFailedLogin(_)

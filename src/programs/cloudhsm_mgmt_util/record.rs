@@ -133,10 +133,7 @@ impl RecordArguments {
         let is_unfit = |it: &Finding| {
             matches!(
                 it.kind,
-                FindingKind::NotRecorded
-                    | FindingKind::FailedLogin
-                    | FindingKind::Withheld(_)
-                    | FindingKind::MissedMember(_)
+                FindingKind::NotRecorded | FindingKind::FailedLogin | FindingKind::UnacceptableFailure(_)
             )
         };
         let is_printed = !findings.iter().any(is_unfit);
