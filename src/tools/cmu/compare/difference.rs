@@ -226,14 +226,20 @@ fn group_by_state(subject: Subject, all: &[&Inventory], mut states: Vec<State>) 
         }
     }
 
-    let mut groups: Vec<(Vec<usize>, State)> = Vec::new();
-    for (inventory, state) in all.iter().zip(states) {
-        match groups.iter_mut().find(|(_, other)| *other == state) {
-            Some((numbers, _)) => numbers.push(inventory.number),
-            None => groups.push((vec![inventory.number], state)),
+    let groups = group_servers(all.iter().map(|inventory| inventory.number).zip(states));
+    (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
+}
+
+/// Takes each server's number and value, and groups the servers by value, in order of first occurrence.
+pub(super) fn group_servers<T: PartialEq>(values: impl Iterator<Item = (usize, T)>) -> Vec<(Vec<usize>, T)> {
+    let mut groups: Vec<(Vec<usize>, T)> = Vec::new();
+    for (number, value) in values {
+        match groups.iter_mut().find(|(_, known)| *known == value) {
+            Some((numbers, _)) => numbers.push(number),
+            None => groups.push((vec![number], value)),
         }
     }
-    (groups.len() > 1).then_some(Difference { subject, groups, is_unordered: false })
+    groups
 }
 
 /// Assigns letters to fingerprints, so that equal values can be recognized without being shown.
@@ -319,35 +325,23 @@ pub(super) struct DifferenceKind {
 /// description, and are all about users or all about keys.
 pub(super) fn group_by_kind(differences: &[Difference]) -> Vec<DifferenceKind> {
     let mut indexes = BTreeMap::new();
-    let mut kinds = Vec::<(String, Vec<&Subject>)>::new();
+    let mut kinds = Vec::<DifferenceKind>::new();
     for difference in differences {
         let groups = difference.groups_text();
         let is_user = matches!(difference.subject, Subject::User(_));
         let at = *indexes.entry((is_user, groups.clone())).or_insert_with(|| {
-            kinds.push((groups, Vec::new()));
+            let items = if is_user { Items::Users(Vec::new()) } else { Items::Keys(Vec::new()) };
+            kinds.push(DifferenceKind { items, groups });
             kinds.len().saturating_sub(1)
         });
-        if let Some((_, subjects)) = kinds.get_mut(at) {
-            subjects.push(&difference.subject);
+        match (kinds.get_mut(at).map(|kind| &mut kind.items), &difference.subject) {
+            (Some(Items::Users(names)), Subject::User(name)) => names.push(name.clone()),
+            (Some(Items::Keys(handles)), Subject::Key(handle)) => handles.push(*handle),
+            // No kind has both users and keys.
+            (Some(_) | None, Subject::User(_) | Subject::Key(_)) => {}
         }
     }
     kinds
-        .into_iter()
-        .map(|(groups, subjects)| DifferenceKind { items: collect_items(&subjects), groups })
-        .collect()
-}
-
-/// Collects subjects that are all users or all keys.
-fn collect_items(subjects: &[&Subject]) -> Items {
-    let mut users = Vec::new();
-    let mut keys = Vec::new();
-    for subject in subjects {
-        match subject {
-            Subject::User(name) => users.push(name.clone()),
-            Subject::Key(handle) => keys.push(*handle),
-        }
-    }
-    if users.is_empty() { Items::Keys(keys) } else { Items::Users(users) }
 }
 
 /// Formats one line for each kind of difference.

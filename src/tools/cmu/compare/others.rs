@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::difference::group_servers;
 use super::{Inventories, format_servers};
 use crate::tools::cmu::session::Session;
 use crate::tools::cmu::stop::Stop;
@@ -89,17 +90,10 @@ impl OtherDifference {
         all: impl Iterator<Item = (usize, T)>,
         format_value: impl Fn(T, char) -> String,
     ) -> Option<Self> {
-        let mut groups: Vec<(T, Vec<usize>)> = Vec::new();
-        for (number, value) in all {
-            match groups.iter_mut().find(|(known, _)| *known == value) {
-                Some((_, numbers)) => numbers.push(number),
-                None => groups.push((value, vec![number])),
-            }
-        }
-        let values: Vec<_> = groups
+        let values: Vec<_> = group_servers(all)
             .into_iter()
             .zip('A'..)
-            .map(|((value, numbers), letter)| (format_value(value, letter), numbers))
+            .map(|((numbers, value), letter)| (format_value(value, letter), numbers))
             .collect();
         (values.len() > 1).then_some(Self { subject, values, removal: None })
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::difference::format_servers;
+use super::difference::{format_servers, group_servers};
 use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
@@ -28,19 +28,14 @@ pub(in crate::tools::cmu) fn format_preview(
     plans: &[CopyPlan],
     labels: &Labels,
 ) -> String {
-    let mut sections: Vec<(Vec<usize>, String)> = Vec::new();
-    for plan in plans.iter().filter(|plan| !plan.is_empty()) {
-        let Some((from, to)) = inventories.of(source).zip(inventories.of(plan.destination)) else { continue };
-        let text = Preview { from, to, plan, labels }.text();
-        match sections.iter_mut().find(|(_, other)| *other == text) {
-            Some((numbers, _)) => numbers.push(plan.destination),
-            None => sections.push((vec![plan.destination], text)),
-        }
-    }
+    let texts = plans.iter().filter(|plan| !plan.is_empty()).filter_map(|plan| {
+        let (from, to) = inventories.of(source).zip(inventories.of(plan.destination))?;
+        Some((plan.destination, Preview { from, to, plan, labels }.text()))
+    });
     let section = |(numbers, text): &(Vec<usize>, String)| {
         format!("Plan for {}, from server {source}: {text}", format_servers(numbers))
     };
-    sections.iter().map(section).collect()
+    group_servers(texts).iter().map(section).collect()
 }
 
 /// The plan for one destination, with what is needed to describe it.
