@@ -278,15 +278,12 @@ fn read_certificate(path: &Path) -> Result<Certificate, DirectoryError> {
 /// Fails if the file is missing, not a regular file, or invalid.
 pub fn read_settings(directory: &Path) -> Result<Settings, DirectoryError> {
     let path = directory.join(SETTINGS);
-    let text = files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path)).map_err(
-        |error| {
-            if error.is_missing() {
-                DirectoryError::HalfMade(directory.to_owned(), SETTINGS.to_owned())
-            } else {
-                error.into()
-            }
-        },
-    )?;
+    let text = match files::read_regular_text(&path, files::limit::CONFIG).map_err(unreadable(&path)) {
+        Err(error) if error.is_missing() => {
+            return Err(DirectoryError::HalfMade(directory.to_owned(), SETTINGS.to_owned()));
+        }
+        text => text?,
+    };
     Settings::read(&path, &text).map_err(|message| DirectoryError::Settings(path, message))
 }
 

@@ -8,14 +8,14 @@ use redb::{ReadableTable, TableDefinition, WriteTransaction};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::tables::{AUDIT, Encoded, Row, Table, encode, insert, read_table};
+use super::tables::{AUDIT, Definition, Encoded, Row, Table, delete, encode, insert, read_table};
 use super::{Store, StoreError, failed};
 use hsm::audit::ShareRecord;
 use hsm::audit::{AuditHead, AuditRecord};
 use hsm::{CountedRecord, Event, KeyRecord};
 
 /// A table with one row, number 0, that holds the head of the pruned prefix.
-const PRUNED: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("pruned");
+const PRUNED: Definition = TableDefinition::new("pruned");
 
 /// The format byte of an ordinary record, and of the pruned head.
 const PLAIN: u8 = 1;
@@ -99,7 +99,7 @@ impl Store {
 
     /// Copies the audit log to another store.
     pub(super) fn copy_audit(&self, into: &WriteTransaction) -> Result<(), StoreError> {
-        insert(into, PRUNED, 0, (PLAIN, &self.pruned_head()?))?;
+        write_pruned_head(into, &self.pruned_head()?)?;
         if let Some(table) = read_table(&self.begin_read()?, AUDIT)? {
             let mut copy = into.open_table(AUDIT).map_err(failed)?;
             for row in table.range(0..).map_err(failed)? {
@@ -128,15 +128,15 @@ impl Store {
             return if *to == pruned { Ok(()) } else { Err(PruneError::OfAnother) };
         }
         let transaction = self.begin_write()?;
-        insert(&transaction, PRUNED, 0, (PLAIN, to))?;
-        transaction
-            .open_table(AUDIT)
-            .map_err(failed)?
-            .retain_in(..=to.sequence, |_, _| false)
-            .map_err(failed)?;
+        write_pruned_head(&transaction, to)?;
+        delete(&transaction, AUDIT, ..=to.sequence)?;
         self.finish_write(transaction)?;
         Ok(self.reclaim_space()?)
     }
+}
+
+fn write_pruned_head(transaction: &WriteTransaction, head: &AuditHead) -> Result<(), StoreError> {
+    insert(transaction, PRUNED, 0, &encode(PLAIN, head).map_err(|_| StoreError::Record(0))?)
 }
 
 /// Appends a row for each audit record among `events`.
@@ -166,15 +166,9 @@ fn encoded(event: &Event) -> Option<(u64, Encoded)> {
 /// Decodes an audit record in any format.
 fn decode_record(number: u64, value: &[u8]) -> Result<AuditRecord, StoreError> {
     match value.split_first() {
-        Some((&TALLIED, value)) => {
-            deserialize::<CountedRecord>(number, value).map(|tallied| tallied.to_record())
-        }
-        Some((&KEY_RECORD, value)) => {
-            deserialize::<KeyRecord>(number, value).map(|record| record.to_record())
-        }
-        Some((&SHARE_RECORD, value)) => {
-            deserialize::<ShareRecord>(number, value).map(|record| record.to_record())
-        }
+        Some((&TALLIED, value)) => Ok(deserialize::<CountedRecord>(number, value)?.to_record()),
+        Some((&KEY_RECORD, value)) => Ok(deserialize::<KeyRecord>(number, value)?.to_record()),
+        Some((&SHARE_RECORD, value)) => Ok(deserialize::<ShareRecord>(number, value)?.to_record()),
         Some(_) | None => decode_plain(number, value),
     }
 }

@@ -29,7 +29,7 @@ use redb::{CompactionMode, Database, Durability, ReadTransaction, ReadableDataba
 use super::disk;
 use files::os_error_text;
 use hsm::{EVENTS, Event, Hsm};
-use tables::{HISTORY, Row, SNAPSHOTS, Table, encode, write_rows, write_snapshot};
+use tables::{HISTORY, Row, SNAPSHOTS, Table, delete, encode, insert, write_rows};
 
 pub(crate) use file::StoreFile;
 pub(crate) use tables::snapshot;
@@ -148,17 +148,9 @@ impl Store {
         }
         // Use one transaction, so that a crash leaves either the old history or the snapshot.
         let transaction = self.begin_write()?;
-        write_snapshot(&transaction, self.last, &snapshot)?;
-        transaction
-            .open_table(SNAPSHOTS)
-            .map_err(failed)?
-            .retain_in(..self.last, |_, _| false)
-            .map_err(failed)?;
-        transaction
-            .open_table(HISTORY)
-            .map_err(failed)?
-            .retain_in(..=self.last, |_, _| false)
-            .map_err(failed)?;
+        insert(&transaction, SNAPSHOTS, self.last, &snapshot)?;
+        delete(&transaction, SNAPSHOTS, ..self.last)?;
+        delete(&transaction, HISTORY, ..=self.last)?;
         self.finish_write(transaction)?;
         self.until_snapshot = SNAPSHOT_EVERY;
         Ok(())

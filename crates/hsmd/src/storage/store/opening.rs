@@ -20,7 +20,7 @@ use super::header::prefer_newest_commit;
 use super::journal::{self, Journal};
 use super::overlay::Overlay;
 use super::quiet_panics::catch_quietly;
-use super::tables::{HISTORY, SNAPSHOTS, read_table, snapshot, write_rows, write_snapshot};
+use super::tables::{HISTORY, SNAPSHOTS, insert, read_table, snapshot, write_rows};
 use super::{Mode, SNAPSHOT_EVERY, Store, StoreError, add_rows, audit, begin_two_phase, failed, weight};
 use crate::storage::disk;
 use crate::storage::private_files::Durability;
@@ -66,7 +66,7 @@ impl Store {
         write_first(&transaction, hsm, record)?;
         transaction.commit().map_err(failed)?;
         drop(database);
-        sync(path)
+        Ok(File::open(path)?.sync_all()?)
     }
 
     /// Opens an existing store and replays it.
@@ -236,7 +236,7 @@ fn write_first(transaction: &WriteTransaction, hsm: &Hsm, record: &Event) -> Res
     let mut rows = Vec::new();
     audit::add_rows(&mut rows, std::slice::from_ref(record))?;
     write_rows(transaction, &rows)?;
-    write_snapshot(transaction, 1, &snapshot(hsm).map_err(|_| StoreError::Record(1))?)
+    insert(transaction, SNAPSHOTS, 1, &snapshot(hsm).map_err(|_| StoreError::Record(1))?)
 }
 
 /// Creates an empty database whose commits are not synced. A new store is of no use before it is complete, so the
@@ -248,10 +248,6 @@ fn create_file(path: &Path) -> Result<Database, StoreError> {
             builder().create_with_backend(StoreFile::new(file?, path, Durability::Temporary)?).map_err(failed)
         }
     }
-}
-
-fn sync(path: &Path) -> Result<(), StoreError> {
-    Ok(File::open(path)?.sync_all()?)
 }
 
 fn builder() -> Builder {

@@ -7,15 +7,17 @@ use std::convert::Infallible;
 
 use bytes::Bytes;
 use postcard::SerializerError;
-use redb::{ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
+use redb::{KeyRange, ReadOnlyTable, ReadTransaction, TableDefinition, TableError, WriteTransaction};
 use serde::{Deserialize, Serialize};
 
 use super::{StoreError, failed};
 use hsm::{Hsm, SNAPSHOT};
 
-pub(super) const HISTORY: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("history");
-pub(super) const SNAPSHOTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("snapshots");
-pub(super) const AUDIT: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("audit");
+pub(super) type Definition = TableDefinition<'static, u64, &'static [u8]>;
+
+pub(super) const HISTORY: Definition = TableDefinition::new("history");
+pub(super) const SNAPSHOTS: Definition = TableDefinition::new("snapshots");
+pub(super) const AUDIT: Definition = TableDefinition::new("audit");
 
 /// A value with its format byte.
 pub(crate) type Encoded = Result<Vec<u8>, SerializerError<Infallible, Infallible>>;
@@ -49,31 +51,29 @@ pub(super) fn write_rows(transaction: &WriteTransaction, rows: &[Row]) -> Result
     Ok(())
 }
 
-/// Inserts an encoded [`snapshot`].
-pub(super) fn write_snapshot(
+/// Inserts a value that already has its format byte.
+pub(super) fn insert(
     transaction: &WriteTransaction,
+    table: Definition,
     number: u64,
-    snapshot: &[u8],
+    value: &[u8],
 ) -> Result<(), StoreError> {
-    transaction.open_table(SNAPSHOTS).map_err(failed)?.insert(number, snapshot).map_err(failed)?;
+    transaction.open_table(table).map_err(failed)?.insert(number, value).map_err(failed)?;
     Ok(())
+}
+
+/// Deletes the rows with these numbers.
+pub(super) fn delete(
+    transaction: &WriteTransaction,
+    table: Definition,
+    numbers: impl KeyRange<u64>,
+) -> Result<(), StoreError> {
+    transaction.open_table(table).map_err(failed)?.retain_in(numbers, |_, _| false).map_err(failed)
 }
 
 /// Encodes an HSM as a snapshot, including the format byte.
 pub(crate) fn snapshot(hsm: &Hsm) -> Encoded {
     encode(SNAPSHOT, &hsm.snapshot())
-}
-
-/// Inserts a value with its format byte.
-pub(super) fn insert<T: Serialize + ?Sized>(
-    transaction: &WriteTransaction,
-    table: TableDefinition<'_, u64, &[u8]>,
-    number: u64,
-    (format, value): (u8, &T),
-) -> Result<(), StoreError> {
-    let value = encode(format, value).map_err(|_| StoreError::Record(number))?;
-    transaction.open_table(table).map_err(failed)?.insert(number, value.as_slice()).map_err(failed)?;
-    Ok(())
 }
 
 pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> Encoded {
@@ -88,7 +88,7 @@ pub(super) fn encode<T: Serialize + ?Sized>(format: u8, value: &T) -> Encoded {
 /// Opens a table for reading. Returns `None` if it was never written.
 pub(super) fn read_table(
     transaction: &ReadTransaction,
-    table: TableDefinition<'static, u64, &'static [u8]>,
+    table: Definition,
 ) -> Result<Option<ReadOnlyTable<u64, &'static [u8]>>, StoreError> {
     match transaction.open_table(table) {
         Err(TableError::TableDoesNotExist(_)) => Ok(None),
