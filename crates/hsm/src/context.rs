@@ -76,11 +76,8 @@ impl Context<'_> {
             Err(RuleError::Needs(work)) => Decision::without_events(Verdict::Needs(work)),
             Err(RuleError::Refused(refusal) | RuleError::LoginFailed(_, refusal)) => {
                 let item = BatchItem { key: None, refusal: Some(refusal) };
-                self.with_audit_records(
-                    Verdict::Refused(refusal),
-                    Vec::new(),
-                    self.audited_commands(request, &[item], &[]),
-                )
+                let commands = self.audited_commands(request, &[item], &[]);
+                self.with_audit_records(Verdict::Refused(refusal), Vec::new(), commands)
             }
         }
     }

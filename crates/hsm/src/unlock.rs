@@ -27,14 +27,8 @@ impl Hsm {
     /// Fails if there is no such user.
     pub fn unlock(&self, Unlock { user_type, name }: &Unlock, now: u64) -> Result<Vec<Event>, Refusal> {
         let (id, user) = self.find_user(*user_type, name)?;
-        let command = AuditedCommand {
-            opcode: OPCODE,
-            refusal: None,
-            session: NO_SESSION,
-            user: Some((*user_type, user.name.as_str().to_owned())),
-            key: None,
-            shares: None,
-        };
+        let user = (*user_type, user.name.as_str().to_owned());
+        let command = AuditedCommand::succeeded(OPCODE, NO_SESSION, Some(user));
         let record = self.audit.next(command, now, self.reboots);
         Ok(vec![Event::Unlocked(id), Event::Recorded(record)])
     }

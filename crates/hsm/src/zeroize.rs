@@ -50,14 +50,7 @@ impl Hsm {
 
     /// Returns the next audit record, for a command that the owner of the HSM's host ran instead of a client.
     fn host_command_record(&self, opcode: Opcode, now: u64) -> Event {
-        let command = AuditedCommand {
-            opcode,
-            refusal: None,
-            session: NO_SESSION,
-            user: None,
-            key: None,
-            shares: None,
-        };
+        let command = AuditedCommand::succeeded(opcode, NO_SESSION, None);
         Event::Recorded(self.audit.next(command, now, self.reboots))
     }
 }

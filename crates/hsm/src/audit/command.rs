@@ -40,6 +40,11 @@ pub struct CommandCount {
 pub(crate) const MAX_ADDRESSES: usize = 8;
 
 impl AuditedCommand {
+    /// Returns a command that has succeeded, and is not about a key.
+    pub(crate) fn succeeded(opcode: Opcode, session: SessionId, user: Option<(UserType, String)>) -> Self {
+        Self { opcode, refusal: None, session, user, key: None, shares: None }
+    }
+
     /// Returns the opcode and the refusal's code. Only commands that agree in both can share a record.
     pub(crate) fn kind(&self) -> (Opcode, Option<u32>) {
         (self.opcode, self.refusal.map(Refusal::code))

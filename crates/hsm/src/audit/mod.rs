@@ -101,14 +101,7 @@ impl AuditRecord {
     /// Returns the first record of a new HSM's log.
     #[must_use]
     pub fn first(now: u64) -> Self {
-        let command = AuditedCommand {
-            opcode: INIT_TOKEN,
-            refusal: None,
-            session: NO_SESSION,
-            user: None,
-            key: None,
-            shares: None,
-        };
+        let command = AuditedCommand::succeeded(INIT_TOKEN, NO_SESSION, None);
         Self { sequence: 0, ..AuditHead::default().next(command, now, 0) }
     }
 
@@ -237,14 +230,8 @@ impl Context<'_> {
         }
 
         let (_, user) = self.user().ok()?;
-        Some(AuditedCommand {
-            opcode: LOGIN,
-            refusal: None,
-            session: self.caller,
-            user: Some((user.user_type, user.name.as_str().to_owned())),
-            key: None,
-            shares: None,
-        })
+        let user = (user.user_type, user.name.as_str().to_owned());
+        Some(AuditedCommand::succeeded(LOGIN, self.caller, Some(user)))
     }
 
     fn shares_of(&self, request: &Request) -> Option<Shares> {

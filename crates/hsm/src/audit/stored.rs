@@ -69,12 +69,8 @@ impl KeyRecord {
 }
 
 impl From<AuditRecord> for Event {
-    fn from(whole: AuditRecord) -> Self {
-        let field = whole.field;
-        let tally = whole.tally.clone();
-        let shares = whole.shares.clone();
-        let record = AuditRecord { field: None, tally: None, shares: None, ..whole };
-        match (field, tally, shares) {
+    fn from(mut record: AuditRecord) -> Self {
+        match (record.field.take(), record.tally.take(), record.shares.take()) {
             // Only a user who is logged in shares a key, so such a record has no count.
             (field, _, Some(shares)) => Self::ShareRecorded(ShareRecord { record, field, shares }),
             (None, None, None) => Self::Recorded(record),

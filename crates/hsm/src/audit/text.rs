@@ -27,10 +27,18 @@ impl fmt::Display for AuditRecord {
 }
 
 impl AuditRecord {
-    /// Returns the record's time, formatted as in AWS's log.
+    /// Returns the record's time, formatted as in AWS's log, like `11/14/23 22:13:20.000000`. Returns an empty string
+    /// from the year 10000 on.
     #[must_use]
     pub fn clock(&self) -> String {
-        clock(self.time)
+        let nanos = i128::from(self.time).saturating_mul(1000);
+        let Ok(time) = OffsetDateTime::from_unix_timestamp_nanos(nanos) else { return String::new() };
+        let year = time.year() % 100;
+        let month = u8::from(time.month());
+        let day = time.day();
+        let (hour, minute, second, micro) = time.to_hms_micro();
+        // `format!` is faster than the `time` crate's formatting, and a log has many records.
+        format!("{month:02}/{day:02}/{year:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
     }
 
     /// Returns the text that is hashed: the lines of the record, which include its sequence number, and the previous hash.
@@ -67,7 +75,7 @@ impl AuditRecord {
     /// Writes the lines that AWS's log has for this record.
     fn write_aws_lines(&self, to: &mut impl Write) -> fmt::Result {
         let (code, meaning) = self.refusal.map_or(SUCCESS, |refusal| (refusal.code(), refusal.logged()));
-        writeln!(to, "Time: {}, usecs:{}", clock(self.time), self.time)?;
+        writeln!(to, "Time: {}, usecs:{}", self.clock(), self.time)?;
         writeln!(to, "Sequence No : {:#x}", self.sequence)?;
         writeln!(to, "Reboot counter : {:#x}", self.reboots)?;
         writeln!(to, "Command Type(hex) : CN_MGMT_CMD (0x0)")?;
@@ -147,18 +155,6 @@ impl fmt::Display for Opcode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({:#x})", self.name(), self.0)
     }
-}
-
-/// Formats a time like `11/14/23 22:13:20.000000`. Returns an empty string from the year 10000 on.
-fn clock(micros: u64) -> String {
-    let nanos = i128::from(micros).saturating_mul(1000);
-    let Ok(time) = OffsetDateTime::from_unix_timestamp_nanos(nanos) else { return String::new() };
-    let year = time.year() % 100;
-    let month = u8::from(time.month());
-    let day = time.day();
-    let (hour, minute, second, micro) = time.to_hms_micro();
-    // `format!` is faster than the `time` crate's formatting, and a log has many records.
-    format!("{month:02}/{day:02}/{year:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
 }
 
 #[cfg(test)]
