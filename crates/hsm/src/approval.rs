@@ -48,14 +48,10 @@ impl Context<'_> {
         if is_about_caller && request.access() == Access::OfficerOrSelf {
             return Vec::new();
         }
-        let keys = match service {
-            Service::UseKey | Service::ManageKey => [request.key(), request.other_key()],
-            Service::BackupByCu
-            | Service::BackupByCo
-            | Service::Cloning
-            | Service::UserManagement
-            | Service::MiscCo
-            | Service::Cluster => [Some(KeyHandle(0)), None],
+        let keys = if service.is_of_key() {
+            [request.key(), request.other_key()]
+        } else {
+            [Some(KeyHandle(0)), None]
         };
         if keys == [None, None] {
             // A key operation that names no key must be refused, so it gets a requirement that no token can meet.

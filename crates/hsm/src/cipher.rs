@@ -51,8 +51,7 @@ impl Decide for Authenticate {
             return Err(Refusal::KeyUnfit.into());
         }
         let key = key.material.clone();
-        let mechanism = self.mechanism;
-        let data = self.data.clone();
+        let Self { mechanism, data, .. } = self.clone();
         let code =
             context.computed(Computation::Authenticate { key, mechanism, data }, ComputationOutput::bytes)?;
         Ok(Accepted::read(Signature(code.clone())))
@@ -66,9 +65,7 @@ impl Decide for VerifyCode {
             return Err(Refusal::KeyUnfit.into());
         }
         let key = key.material.clone();
-        let mechanism = self.mechanism;
-        let data = self.data.clone();
-        let code = self.code.clone();
+        let Self { mechanism, data, code, .. } = self.clone();
         context.computed(Computation::VerifyCode { key, mechanism, data, code }, ComputationOutput::bytes)?;
         Ok(Accepted::read(()))
     }
@@ -76,7 +73,7 @@ impl Decide for VerifyCode {
 
 impl Context<'_> {
     fn encrypt(&self, Encrypt { key: handle, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
-        let key = self.cipher_key(*handle, mechanism, KeyClass::Public)?;
+        let key = self.cipher_key(*handle, mechanism.key_type(), KeyClass::Public)?;
         let protects_keys = self.hsm.keys.protects_keys(key);
         if !key.attributes.encrypt || (protects_keys && mechanism.reveals_blocks()) {
             return Err(Refusal::KeyUnfit.into());
@@ -96,7 +93,7 @@ impl Context<'_> {
     }
 
     fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {
-        let key = self.cipher_key(decrypt.key, &decrypt.mechanism, KeyClass::Private)?;
+        let key = self.cipher_key(decrypt.key, decrypt.mechanism.key_type(), KeyClass::Private)?;
         if self.hsm.keys.protects_keys(key) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -108,16 +105,15 @@ impl Context<'_> {
         Ok(Accepted::read(self.computed(computation, ComputationOutput::sealed)?.clone()))
     }
 
-    /// Returns a key that the caller may use and that matches the mechanism. An RSA key must be of class `rsa_class`,
-    /// and any other key must be a secret key.
-    fn cipher_key(
+    /// Returns a key that the caller may use and that has a mechanism's key type. An RSA key must be of class
+    /// `rsa_class`, and any other key must be a secret key.
+    pub(super) fn cipher_key(
         &self,
         handle: KeyHandle,
-        mechanism: &CipherMechanism,
+        key_type: KeyType,
         rsa_class: KeyClass,
     ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
-        let key_type = mechanism.key_type();
         let class = if key_type == KeyType::Rsa { rsa_class } else { KeyClass::Secret };
         let fits = (key.attributes.class, key.attributes.key_type) == (class, key_type);
         if fits { Ok(key) } else { Err(Refusal::KeyUnfit) }

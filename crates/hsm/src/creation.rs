@@ -47,7 +47,7 @@ impl Context<'_> {
             for property in properties.get(index).into_iter().flatten() {
                 self.hsm.add_property(&mut key, property)?;
             }
-            keys.push((KeyRef { handle, identity: self.hsm.identity_of(handle, &key) }, key));
+            keys.push((self.hsm.reference(handle, &key), key));
         }
         Ok(keys)
     }

@@ -12,16 +12,16 @@ use protocol::attribute::Attributes;
 use protocol::key_properties::KeyProperties;
 use protocol::user::UserId;
 
-/// A key in the format of the first release, without properties. [`Key`] is deserialized through this type, so that it
-/// gets the properties that its attributes imply.
+/// A key in the format of the first release, without properties. A [`Key`] is deserialized or first built through this
+/// type, so that it gets the properties that its attributes imply.
 #[derive(Deserialize)]
 pub(super) struct BareKey {
-    attributes: Attributes,
-    material: Material,
-    owner: UserId,
-    shared_with: BTreeSet<UserId>,
-    m_value: u8,
-    approved: u32,
+    pub(super) attributes: Attributes,
+    pub(super) material: Material,
+    pub(super) owner: UserId,
+    pub(super) shared_with: BTreeSet<UserId>,
+    pub(super) m_value: u8,
+    pub(super) approved: u32,
 }
 
 impl From<BareKey> for Key {

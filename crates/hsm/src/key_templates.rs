@@ -17,7 +17,8 @@ impl Decide for SetKeyTemplates {
 
 impl Decide for ReadKeyTemplates {
     fn decide(&self, context: &Context<'_>) -> RuleResult<KeyTemplates> {
-        Ok(Accepted::read(templates_of(context.usable_key(self.handle)?)))
+        let key = context.usable_key(self.handle)?;
+        Ok(Accepted::read(key.properties.templates.as_deref().cloned().unwrap_or_default()))
     }
 }
 
@@ -33,10 +34,6 @@ pub(super) fn check_templates(templates: &KeyTemplates, key: &Key) -> Result<(),
     let is_valid =
         suits_class && !templates.is_empty() && is_valid_template(wrap) && is_valid_template(unwrap);
     if is_valid && key.properties.templates.is_none() { Ok(()) } else { Err(Refusal::InvalidInput) }
-}
-
-fn templates_of(key: &Key) -> KeyTemplates {
-    key.properties.templates.as_deref().cloned().unwrap_or_default()
 }
 
 /// Returns whether each attribute occurs only once, and no value is longer than a key's attribute can be.

@@ -103,10 +103,8 @@ impl Decide for SetMutualTls {
 }
 
 fn parse(Certificate(der): &Certificate) -> Option<X509Certificate<'_>> {
-    X509Certificate::from_der(der)
-        .ok()
-        .filter(|(rest, _)| rest.is_empty())
-        .map(|(_, certificate)| certificate)
+    let (rest, certificate) = X509Certificate::from_der(der).ok()?;
+    rest.is_empty().then_some(certificate)
 }
 
 /// Returns whether the certificates are CAs, each followed by its issuer, up to a self-issued certificate.

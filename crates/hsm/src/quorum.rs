@@ -61,10 +61,6 @@ impl MValues {
             | Service::Cluster => {}
         }
     }
-
-    fn highest(&self) -> u8 {
-        self.user_management.max(self.misc_co)
-    }
 }
 
 impl Decide for GetMValue {
@@ -157,14 +153,10 @@ impl Hsm {
     /// Returns whether a user may approve this service and key. Does not check that the user has a registered
     /// key.
     pub(super) fn may_approve(&self, user: UserId, service: Service, key: KeyHandle) -> bool {
-        match service {
-            Service::UseKey | Service::ManageKey => self.keys.get(key).is_ok_and(|key| key.is_held_by(user)),
-            Service::BackupByCu
-            | Service::BackupByCo
-            | Service::Cloning
-            | Service::UserManagement
-            | Service::MiscCo
-            | Service::Cluster => self.users.get(&user).is_some_and(|user| user.user_type == UserType::Co),
+        if service.is_of_key() {
+            self.keys.get(key).is_ok_and(|key| key.is_held_by(user))
+        } else {
+            self.users.get(&user).is_some_and(is_officer)
         }
     }
 
@@ -174,20 +166,18 @@ impl Hsm {
     /// account and CU account may share a key, because they never approve the same operation.
     pub(super) fn key_for(&self, user: Account, der: &[u8]) -> Result<PublicKey, Refusal> {
         let public_key = PublicKey::parse(der)?;
-        if self.belongs_to_another_user(user, &public_key) {
-            Err(Refusal::PublicKeyTaken)
-        } else {
-            Ok(public_key)
-        }
+        self.check_not_taken(user, &public_key)?;
+        Ok(public_key)
     }
 
-    fn belongs_to_another_user(&self, (user_type, user): Account, public_key: &PublicKey) -> bool {
+    fn check_not_taken(&self, (user_type, user): Account, public_key: &PublicKey) -> Result<(), Refusal> {
         let is_cu = |user_type| user_type == UserType::Cu;
-        self.users.iter().any(|(id, other)| {
+        let is_taken = self.users.iter().any(|(id, other)| {
             Some(*id) != user
                 && is_cu(other.user_type) == is_cu(user_type)
                 && other.quorum_key.as_ref().is_some_and(|key| key.public_key == *public_key)
-        })
+        });
+        if is_taken { Err(Refusal::PublicKeyTaken) } else { Ok(()) }
     }
 
     /// Rejects the copy of a user from another HSM, if a different user of that role has the copy's key on this HSM.
@@ -196,10 +186,7 @@ impl Hsm {
         user: Account,
         key: Option<&QuorumKey>,
     ) -> Result<(), Refusal> {
-        match key {
-            Some(key) if self.belongs_to_another_user(user, &key.public_key) => Err(Refusal::PublicKeyTaken),
-            Some(_) | None => Ok(()),
-        }
+        key.map_or(Ok(()), |key| self.check_not_taken(user, &key.public_key))
     }
 
     /// Rejects the deletion of a CO if too few COs would remain to reach the highest M value.
@@ -207,7 +194,8 @@ impl Hsm {
     /// At least M COs must remain. If the CO has a registered key, at least M COs with a key must remain too, because
     /// the other COs cannot approve until they register a key themselves.
     pub(super) fn check_dispensable(&self, user: &User) -> Result<(), Refusal> {
-        let m = usize::from(self.m_values.highest().max(self.mutual_tls.m_value));
+        let MValues { user_management, misc_co } = self.m_values;
+        let m = usize::from(user_management.max(misc_co).max(self.mutual_tls.m_value));
         let is_needed = |is_in_group: fn(&User) -> bool| {
             is_in_group(user) && self.count(is_in_group).saturating_sub(1) < m
         };

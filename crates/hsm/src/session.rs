@@ -67,12 +67,6 @@ impl Sessions {
             self.unrecorded_joins.remove(&record.session);
         }
     }
-
-    /// Logs a user in. The previous user's ticket is invalidated.
-    fn open(&mut self, session: SessionId, user: UserId) {
-        self.users.insert(session, user);
-        self.tickets.remove(&session);
-    }
 }
 
 impl Decide for Login {
@@ -258,6 +252,8 @@ impl Hsm {
     fn set_session_user(&mut self, session: SessionId, user: UserId) {
         // The session's quorum tokens end, because they may have been issued to a different user.
         self.tokens.end_session(session);
-        self.sessions.open(session, user);
+        self.sessions.users.insert(session, user);
+        // The previous user's ticket is invalidated.
+        self.sessions.tickets.remove(&session);
     }
 }

@@ -17,8 +17,7 @@ impl Decide for Sign {
             return Err(Refusal::KeyUnfit.into());
         }
         let key = key.material.clone();
-        let mechanism = self.mechanism;
-        let hash = self.hash.clone();
+        let Self { mechanism, hash, .. } = self.clone();
         let signature =
             context.computed(Computation::Sign { key, mechanism, hash }, ComputationOutput::bytes)?;
         Ok(Accepted::read(Signature(signature.clone())))
@@ -33,9 +32,7 @@ impl Decide for Verify {
         }
         check_input(key, KeyClass::Public, self.mechanism, &self.hash)?;
         let key = key.material.clone();
-        let mechanism = self.mechanism;
-        let hash = self.hash.clone();
-        let signature = self.signature.clone();
+        let Self { mechanism, hash, signature, .. } = self.clone();
         context
             .computed(Computation::Verify { key, mechanism, hash, signature }, ComputationOutput::bytes)?;
         Ok(Accepted::read(()))

@@ -8,12 +8,11 @@
 use std::collections::BTreeSet;
 use std::slice;
 
-use super::{Accepted, Context, Event, FingerprintCache, Hsm, Key, MAX_SHARED, NewKey, RuleResult};
+use super::key_format::BareKey;
+use super::{Accepted, Context, Event, Hsm, Key, MAX_SHARED, NewKey, RuleResult};
 use protocol::Refusal;
 use protocol::attribute::Attributes;
-use protocol::key::MAX_KEYS;
-use protocol::key::{KeyClass, KeyHandle, KeyTemplate, Lifetime, MAX_ID, MAX_TEXT, Template};
-use protocol::key_properties::KeyProperties;
+use protocol::key::{KeyClass, KeyHandle, KeyTemplate, Lifetime, MAX_ID, MAX_KEYS, MAX_TEXT, Template};
 use protocol::user::{UserId, UserType};
 
 impl Context<'_> {
@@ -71,7 +70,7 @@ impl Context<'_> {
             _ => self.new_handles(new.len())?,
         };
         let created = |(handle, (new, template)): (&KeyHandle, (NewKey, Template))| {
-            let mut key = build_key(&new, &template, owner);
+            let mut key = build_key(new, &template, owner);
             self.hsm.keys.inherit_approved_changes(&mut key);
             let session = (template.lifetime == Lifetime::Session).then_some(self.caller);
             Event::KeyCreated { handle: *handle, key, session }
@@ -124,7 +123,7 @@ pub(super) fn with_template(new: &NewKey, template: &KeyTemplate) -> (NewKey, Te
 
 /// Builds a key from its template. A public key is usable by everyone, so it has neither sharing nor a
 /// quorum.
-fn build_key(new: &NewKey, template: &Template, owner: UserId) -> Key {
+fn build_key(new: NewKey, template: &Template, owner: UserId) -> Key {
     let is_public = new.attributes.class == KeyClass::Public;
     let attributes = Attributes {
         token: template.lifetime == Lifetime::Token,
@@ -132,25 +131,12 @@ fn build_key(new: &NewKey, template: &Template, owner: UserId) -> Key {
         id: template.id.clone(),
         extractable: template.extractable || is_public,
         never_extractable: !template.extractable && !is_public && new.attributes.never_extractable,
-        ..new.attributes.clone()
+        ..new.attributes
     };
     let (shared_with, m_value) = if is_public {
         (BTreeSet::new(), 0)
     } else {
         (template.shared_with.iter().copied().collect(), template.m_value)
     };
-    let material = new.material.clone();
-    let prints = FingerprintCache::default();
-    let properties = KeyProperties::implied_by(&attributes);
-    Key {
-        attributes,
-        material,
-        owner,
-        shared_with,
-        m_value,
-        approved: 0,
-        properties,
-        has_encrypted: false,
-        prints,
-    }
+    Key::from(BareKey { attributes, material: new.material, owner, shared_with, m_value, approved: 0 })
 }

@@ -35,7 +35,7 @@ impl Decide for WrapKey {
             return Err(Refusal::KeyNotExtractable.into());
         }
 
-        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Public)?;
         if !wrapping.attributes.wrap {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -85,7 +85,7 @@ impl Decide for UnwrapByTemplate {
 impl Context<'_> {
     /// Unwraps a key for the caller, if the unwrapping key's template allows it.
     fn unwrap(&self, operation: &UnwrapKey) -> RuleResult<KeyHandle> {
-        let wrapping = self.wrapping_key(operation.wrapping, Direction::Unwrap, &operation.mechanism)?;
+        let wrapping = self.wrapping_key(operation.wrapping, &operation.mechanism, KeyClass::Private)?;
         if !wrapping.attributes.unwrap {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -162,7 +162,7 @@ fn unwrap_computation(operation: &UnwrapKey, wrapping: &Key) -> Computation {
 // therefore need a key that may encrypt or decrypt.
 impl Decide for WrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
-        let wrapping = context.wrapping_key(self.wrapping, Direction::Wrap, &self.mechanism)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Public)?;
         if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -181,20 +181,19 @@ fn wrap_host(wrap: &WrapHost, context: &Context<'_>) -> RuleResult<WrappedBytes>
     if !(1..MAX_HOST_DATA).contains(&wrap.data.expose().len()) {
         return Err(Refusal::InvalidInput.into());
     }
-    let wrapping = context.wrapping_key(wrap.wrapping, Direction::Wrap, &wrap.mechanism)?;
+    let wrapping = context.wrapping_key(wrap.wrapping, &wrap.mechanism, KeyClass::Public)?;
     if !wrapping.attributes.encrypt {
         return Err(Refusal::KeyUnfit.into());
     }
     let wrapping = wrapping.material.clone();
-    let mechanism = wrap.mechanism.clone();
-    let data = wrap.data.clone();
+    let WrapHost { mechanism, data, .. } = wrap.clone();
     let computation = Computation::WrapHost { wrapping, mechanism, data };
     Ok(Accepted::read(context.computed(computation, ComputationOutput::wrapped)?.clone()))
 }
 
 impl Decide for UnwrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
-        let wrapping = context.wrapping_key(self.wrapping, Direction::Unwrap, &self.mechanism)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Private)?;
         if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -202,45 +201,28 @@ impl Decide for UnwrapHost {
             return Err(Refusal::KeyUnfit.into());
         }
         let wrapping = wrapping.material.clone();
-        let mechanism = self.mechanism.clone();
-        let wrapped = self.wrapped.clone();
-        let recipient = self.recipient.clone();
+        let Self { mechanism, wrapped, recipient, .. } = self.clone();
         let computation = Computation::UnwrapHost { wrapping, mechanism, wrapped, recipient };
         Ok(Accepted::read(context.computed(computation, ComputationOutput::sealed)?.clone()))
     }
 }
 
-/// The direction of an operation, which selects the key of an RSA pair.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Direction {
-    /// Unwrapping, with the private key.
-    Unwrap,
-    /// Wrapping, with the public key.
-    Wrap,
-}
-
 impl Context<'_> {
-    /// Returns a key that the caller may use and that matches the mechanism.
+    /// Returns a key that the caller may use and that matches the mechanism. An RSA key must be of class `rsa_class`,
+    /// because the public key of a pair wraps, and the private key unwraps.
     fn wrapping_key(
         &self,
         handle: KeyHandle,
-        direction: Direction,
         mechanism: &WrapMechanism,
+        rsa_class: KeyClass,
     ) -> Result<&Key, Refusal> {
-        let key = self.usable_key(handle)?;
+        let key = self.cipher_key(handle, mechanism.key_type(), rsa_class)?;
         // Unwrapping with PKCS #1 v1.5 tells the caller whether the padding was valid, which is enough to recover a
         // plaintext (Bleichenbacher's attack). A guarded key therefore cannot use that mechanism.
         if *mechanism == WrapMechanism::RsaPkcs && self.hsm.keys.is_guarded(key) {
             return Err(Refusal::KeyUnfit);
         }
-        let key_type = mechanism.key_type();
-        let class = match direction {
-            Direction::Unwrap | Direction::Wrap if key_type != KeyType::Rsa => KeyClass::Secret,
-            Direction::Unwrap => KeyClass::Private,
-            Direction::Wrap => KeyClass::Public,
-        };
-        let fits = (key.attributes.class, key.attributes.key_type) == (class, key_type);
-        if fits { Ok(key) } else { Err(Refusal::KeyUnfit) }
+        Ok(key)
     }
 }
 
