@@ -8,6 +8,7 @@
 //! signatures together with the whole file ([`ApproveToken`]). The first operation that succeeds consumes the
 //! token.
 
+use bytes::Buf;
 use serde::{Deserialize, Serialize};
 
 use super::key_handle::KeyHandle;
@@ -219,11 +220,11 @@ impl Token {
     /// Parses one token. Accepts only the output of [`to_bytes`](Self::to_bytes), so that no two files parse
     /// as the same tokens.
     fn parse(bytes: &[u8]) -> Option<Self> {
-        let rest = bytes.strip_prefix(MAGIC)?;
-        let (id, rest) = take_number(rest)?;
-        let (service, rest) = take_number(rest)?;
-        let (node, rest) = take_number(rest)?;
-        let (key, rest) = take_number(rest)?;
+        let mut rest = bytes.strip_prefix(MAGIC)?;
+        let id = rest.try_get_u32().ok()?;
+        let service = rest.try_get_u32().ok()?;
+        let node = rest.try_get_u32().ok()?;
+        let key = rest.try_get_u32().ok()?;
         let (user, rest) = take_text::<NAME_LEN>(rest)?;
         let (hsm_id, rest) = take_text::<HSM_ID_LEN>(rest)?;
         let service = Service::in_token(u8::try_from(service).ok()?)?;
@@ -251,12 +252,6 @@ fn padded<const SIZE: usize>(text: &str) -> [u8; SIZE] {
     let mut field = [0; SIZE];
     field.iter_mut().zip(text.bytes()).for_each(|(to, from)| *to = from);
     field
-}
-
-/// Reads a big-endian number, and returns it with the remaining bytes.
-fn take_number(bytes: &[u8]) -> Option<(u32, &[u8])> {
-    let (number, rest) = bytes.split_first_chunk::<4>()?;
-    Some((u32::from_be_bytes(*number), rest))
 }
 
 /// Reads a field of `SIZE` bytes, and returns its text with the remaining bytes. Returns `None` unless the field is
