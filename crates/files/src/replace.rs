@@ -44,17 +44,25 @@ pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
 }
 
-/// Gives a regular file its earlier content, mode and modification time again.
-pub(crate) fn restore(target: &Path, content: &[u8], mode: u32, modified: SystemTime) -> io::Result<()> {
-    // The earlier content may be a secret, which must not get a wider mode even for a moment.
-    let has_same_mode = fs::metadata(target)?.mode() == mode;
-    let readers = if has_same_mode { Readers::Everybody } else { Readers::Owner };
+/// Gives a regular file its earlier content, attributes and modification time again.
+pub(crate) fn restore(
+    target: &Path,
+    content: &[u8],
+    attributes: &Attributes,
+    modified: SystemTime,
+) -> io::Result<()> {
+    // The earlier content may be a secret, which must not get further readers even for a moment.
+    let has_same_attributes = Attributes::of(target)? == *attributes;
+    let readers = if has_same_attributes { Readers::Everybody } else { Readers::Owner };
     StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()?;
 
     let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
     // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
     let _ = file.set_modified(modified);
-    if has_same_mode { Ok(()) } else { file.set_permissions(Permissions::from_mode(mode)) }
+    if !has_same_attributes {
+        attributes.give_to(&file, target);
+    }
+    Ok(())
 }
 
 /// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without

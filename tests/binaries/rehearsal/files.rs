@@ -77,7 +77,11 @@ fn a_file_that_is_put_back_has_its_own_acl_and_extended_attributes() {
     feed(&cluster, "cp -p first.wrapped read; cp -p first.wrapped shared", "").with_code(0);
     let names = ["first.wrapped", "notes", "read", "shared"];
     let path = |name| cluster.path("..").join(name);
-    let settings = [("shared", ACL, acl_with_mask(4)), (".", DEFAULT_ACL, acl_with_mask(6))];
+    let settings = [
+        ("shared", ACL, acl_with_mask(4)),
+        ("notes", ACL, acl_with_mask(6)),
+        (".", DEFAULT_ACL, acl_with_mask(6)),
+    ];
     for (name, attribute, value) in settings.into_iter().chain(names.map(|it| (it, "user.note", it.into()))) {
         // Not every file system has both kinds.
         let _ = setxattr(path(name), attribute, &value, XattrFlags::empty());

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
 use crate::access_log::canonical;
+use crate::attributes::Attributes;
 use crate::{limit, os_error_text};
 
 /// The name of the journal in the rehearsal's directory.
@@ -63,7 +64,7 @@ pub(super) struct Earlier {
     /// The hidden copy. An empty file, such as `mktemp` creates, needs none.
     pub(super) copy: Option<OsString>,
     pub(super) state: State,
-    pub(super) mode: u32,
+    pub(super) attributes: Attributes,
 }
 
 /// The version of a file.
@@ -233,9 +234,8 @@ impl Earlier {
         state: State,
         back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
     ) -> io::Result<Self> {
-        let metadata = fs::metadata(path)?;
-        let copy = if metadata.len() == 0 { None } else { Some(back_up(path)?.into()) };
-        Ok(Self { copy, state, mode: metadata.mode() })
+        let copy = if fs::metadata(path)?.len() == 0 { None } else { Some(back_up(path)?.into()) };
+        Ok(Self { copy, state, attributes: Attributes::of(path)? })
     }
 }
 

@@ -172,7 +172,7 @@ fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {
     let content = earlier.copy.as_ref().map_or(Ok(Zeroizing::default()), |copy| content_of(copy.as_ref()));
     match content {
         Ok(content) if digest(&content) == earlier.state.digest => {
-            Ok(replace::restore(path, &content, earlier.mode, earlier.state.modified)?)
+            Ok(replace::restore(path, &content, &earlier.attributes, earlier.state.modified)?)
         }
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Err(Obstacle::CopyDamaged),
