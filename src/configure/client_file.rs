@@ -45,7 +45,7 @@ impl ClientFile {
 
     pub(super) fn set_server(mut self, address: &HostPort) -> Result<Replacement, ConfigureError> {
         self.document.set(&["server", "hostname"], &address.hostname.as_str().into());
-        // The port is written only if it changes. So a file with the port 2223 keeps it when the new port is 2225.
+        // The port is written only if it changes. `server` reads 2223 as 2225, so a file keeps 2223 for that port.
         if self.config.server().port != address.port {
             self.document.set(&["server", "port"], &address.port.into());
         }

@@ -39,7 +39,8 @@ pub(crate) fn refuse_script(script: &str, cluster: ClusterKind) -> Result<(), Fi
 
 fn first_change(lines: &[ParsedLine]) -> Option<Finding> {
     (1..).zip(lines).find_map(|(number, parsed)| {
-        let (tool, typed) = parsed.whole_command(lines.get(number..)?)?;
+        let below = lines.get(number..)?;
+        let (tool, typed) = parsed.whole_command(below)?;
         is_change(tool, &typed).then(|| FindingKind::ChangesLastingCluster.at(number))
     })
 }

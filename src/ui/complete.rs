@@ -61,7 +61,7 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
     let typed = line.get(start..).unwrap_or_default();
     let mut found: Vec<Pair> = match completion {
         Completion::Words(words) => {
-            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_suggestion).collect()
+            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_pair).collect()
         }
         Completion::Path => {
             let mut paths = complete_path(typed);
@@ -80,7 +80,7 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
     (start, found)
 }
 
-fn to_suggestion(Candidate { word, description }: &Candidate) -> Pair {
+fn to_pair(Candidate { word, description }: &Candidate) -> Pair {
     let display = match description.as_str() {
         "" => format!("{word} "),
         description => format!("{word} ({})", truncate(&shown(description), DESCRIPTION_WIDTH)),

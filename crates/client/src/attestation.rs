@@ -62,6 +62,7 @@ pub async fn attest(
 }
 
 /// Requests one HSM's attestation, and returns whether its statement is signed by the cluster and matches the request.
+/// The result is also `false` if the statement cannot be checked or read.
 async fn verify_attestation(
     cluster: &mut Cluster,
     number: usize,

@@ -205,8 +205,8 @@ async fn copy_until(
 /// The pause between two attempts to copy new keys.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive. `copies` gets each HSM's result, and
-/// the copies that a rollback would have to delete.
+/// Copies the keys to the HSMs that lack them. Both keys of a pair must arrive. Records in `copies` each HSM's result,
+/// and what a rollback would have to delete.
 async fn copy_to_lacking(cluster: &mut Cluster, copies: &mut Copies, from: usize, handles: &[KeyHandle]) {
     let lacking = copies.commit.lacking(&cluster.server_numbers());
     let wanted: BTreeMap<_, _> = handles.iter().map(|handle| (*handle, OnConflict::Commit)).collect();

@@ -46,7 +46,7 @@ fn open(source: ConfigSource) -> Result<JceResponse, JceError> {
     Ok(JceResponse::Opened {
         cluster: number,
         allows_clear_extraction: cluster_config.allows_clear_key_extraction(),
-        allows_ecdh_without_kdf: cluster_config.derives_bare(),
+        allows_ecdh_without_kdf: cluster_config.allows_ecdh_without_kdf(),
     })
 }
 

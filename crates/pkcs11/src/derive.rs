@@ -101,7 +101,7 @@ pub(crate) fn derive_key(
 /// Checks that an ECDH shared secret may become a key without a KDF. As with AWS's library, the configuration must
 /// allow it, and the key must be extractable.
 fn check_null_kdf(slot: &Slot, template: &Template<'_>) -> Result<(), Error> {
-    if !slot.config.derives_bare() {
+    if !slot.config.allows_ecdh_without_kdf() {
         return Err(Error::KdfNeeded);
     }
     if template.bytes(CKA_EXTRACTABLE) == Some(&[0]) {

@@ -50,13 +50,13 @@ pub(super) struct Export {
 }
 
 impl Export {
-    /// Parses the arguments of a command that declares these three for the key, the wrapping key and the output file.
+    /// Parses a command's arguments. Each command has its own flags for the key, the wrapping key and the output file.
     pub(super) fn parse(
         args: &ParsedArgs<'_>,
         [key, wrapping, out]: [&Argument; 3],
     ) -> Result<Self, UsageError> {
-        if !matches!(args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)?, None | Some(NIST_AES_WRAP))
-        {
+        let mechanism = args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)?;
+        if mechanism.is_some_and(|mechanism| mechanism != NIST_AES_WRAP) {
             return Err(UsageError::Wrong("Invalid wrapping mechanism specified."));
         }
         Ok(Self {

@@ -99,8 +99,8 @@ impl Cluster {
         // The protocol has no flag for a request that injected faults must not count. But HSMs do not count a request
         // with `Reservation::Retake`, so that serves as the flag. It has no other effect on an unordered request, which
         // is one that conflicts with no other client's change and so has nothing to reserve.
-        let uncounted = (self.is_uncounted && request.resource.is_none()).then_some(Reservation::Retake);
-        let reservation = reservation.or(uncounted);
+        let needs_flag = self.is_uncounted && request.resource.is_none();
+        let reservation = reservation.or(needs_flag.then_some(Reservation::Retake));
 
         let context = request.context.as_ref().filter(|_| K::IS_COMMIT).and_then(OnceLock::get).cloned();
         let terms = Terms { keys: request.keys.clone(), reservation, context };

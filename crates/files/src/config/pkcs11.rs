@@ -250,7 +250,7 @@ impl Pkcs11Cluster {
 
     /// Returns whether an ECDH shared secret may become a key without a key derivation function.
     #[must_use]
-    pub fn derives_bare(&self) -> bool {
+    pub fn allows_ecdh_without_kdf(&self) -> bool {
         self.options.enable_ecdh_without_kdf
     }
 

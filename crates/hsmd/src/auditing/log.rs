@@ -126,7 +126,7 @@ impl Log {
     /// Requests the records after a sequence number. An empty part means the end of the log, so this fails if the
     /// records are unavailable for any other reason.
     fn part_of_running_hsm(&self, after: u64) -> Result<AuditPart, LogError> {
-        let cause = match request::<AuditPart>(&self.directory, &ControlRequest::AuditPart(after))? {
+        let cause = match ask_running_hsm::<AuditPart>(&self.directory, &ControlRequest::AuditPart(after))? {
             None => "the HSM stopped",
             Some(part) if part.pruned.sequence > after => "records were pruned",
             Some(part) => return Ok(part),
@@ -192,7 +192,7 @@ impl Records {
 /// Fails if the segment is from another log, if earlier records were neither exported nor pruned, or if the
 /// log cannot be written.
 pub fn prune(directory: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), LogError> {
-    if request::<()>(directory, &ControlRequest::Prune(from.clone(), to.clone()))?.is_some() {
+    if ask_running_hsm::<()>(directory, &ControlRequest::Prune(from.clone(), to.clone()))?.is_some() {
         return Ok(());
     }
     // The HSM is not running.
@@ -201,7 +201,10 @@ pub fn prune(directory: &Path, from: &AuditHead, to: &AuditHead) -> Result<(), L
 }
 
 /// Sends a request that the HSM may refuse. Returns `None` if the HSM is not running.
-fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) -> Result<Option<T>, LogError> {
+fn ask_running_hsm<T: DeserializeOwned>(
+    directory: &Path,
+    request: &ControlRequest,
+) -> Result<Option<T>, LogError> {
     let response = control::request::<Result<T, String>>(directory, request);
     let response = response.map_err(|error| LogError::Running(directory.to_owned(), error))?;
     response.transpose().map_err(|reason| LogError::Refused(directory.to_owned(), reason))

@@ -19,6 +19,7 @@ pub(super) struct Plan {
     /// Presents a self-signed certificate, for [`ConnectionFault::WrongCertificate`].
     pub(super) wrong_tls: TlsAcceptor,
     state: Mutex<State>,
+    /// Each open connection holds a token of this tracker, which counts them.
     pub(super) open_connections: TaskTracker,
     /// Serializes stopping and restarting the listener: the address is free only once the previous listener
     /// is gone.

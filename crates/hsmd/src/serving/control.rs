@@ -91,7 +91,8 @@ pub(super) fn serve(
     Ok(socket.respond(handler, stop))
 }
 
-/// Executes a request, and returns the encoded response. Returns `None` if the HSM is stopping.
+/// Executes a request, and returns the encoded response. Returns `None` if the HSM is stopping. `hsm` serves the
+/// requests that need more than the engine.
 async fn handle(
     request: ControlRequest,
     engine: &Engine,

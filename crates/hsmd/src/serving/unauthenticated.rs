@@ -28,8 +28,9 @@ use crate::storage::settings::WithoutLogin;
 pub struct UnauthenticatedConnections {
     limits: WithoutLogin,
     table: Mutex<Table>,
-    /// This field and the next count connections since the process started.
+    /// The number of connections that were evicted since the process started.
     evicted: AtomicU64,
+    /// The number of connections that have timed out since then.
     timed_out: AtomicU64,
     warnings: Throttle,
 }

@@ -29,7 +29,8 @@ pub(super) fn backup_of(directory: &Path, snapshot: Option<hsm::Hsm>) -> Result<
 }
 
 impl Core {
-    /// Backs up an HSM, from its live state if it is running. Returns the backup's ID, record and contents.
+    /// Backs up an HSM, from its live state if it is running. Returns the backup's entry for the state, and its
+    /// contents.
     ///
     /// This writes the backup's files, but the caller must commit the record. Otherwise the next cleanup removes the
     /// files, because the state does not refer to them.

@@ -49,6 +49,7 @@ impl Core {
             Some((backup_id, _)) => self.seed_from_backup(&id, backup_id).await?,
             None => (Phase::Uninitialized, None),
         };
+        // A restored cluster joins the clone family of its backup, and any other cluster begins its own.
         let family = source.as_ref().map_or(&id, |(_, backup)| &backup.family).clone();
 
         let now = self.now();

@@ -49,7 +49,7 @@ impl RequestError {
     /// Encodes the error as an exception. CloudHSM's own exceptions have their text under the key `Message`. The
     /// exceptions that all AWS services share have it under `message`, in lower case.
     pub(super) fn encode(&self, protocol: Protocol) -> Bytes {
-        let member = match self {
+        let message_key = match self {
             Self::Http(_) => "message",
             Self::Api(_) => "Message",
         };
@@ -57,6 +57,6 @@ impl RequestError {
             Protocol::Json => self.name().to_owned(),
             Protocol::Cbor => format!("{NAMESPACE}{}", self.name()),
         };
-        protocol.encode(&json!({ "__type": type_name, member: self.to_string() })).unwrap_or_default()
+        protocol.encode(&json!({ "__type": type_name, (message_key): self.to_string() })).unwrap_or_default()
     }
 }

@@ -208,8 +208,8 @@ fn variable(name: &str) -> Result<Secret, Stop> {
 }
 
 fn read_file(session: &mut Session<'_>, path: String) -> Result<Secret, PasswordError> {
-    if let Some(error) = PasswordError::of_standard_input(session.console)
-        && is_standard_input(&path)
+    if is_standard_input(&path)
+        && let Some(error) = PasswordError::of_standard_input(session.console)
     {
         return Err(error);
     }

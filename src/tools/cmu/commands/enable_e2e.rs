@@ -39,10 +39,10 @@ impl Action for EnableE2e {
 
         let untrusted: Vec<usize> =
             scope.iter().copied().filter(|number| !is_connected_and_trusted(session, *number)).collect();
-        // Open new connections only to the untrusted servers, because a new connection ends the login.
         let mut failures = BTreeMap::new();
         let note_failure =
             |server: &Server, opened: &OpenOutcome| failures.extend(connection_failure(server, opened));
+        // Open new connections only to the untrusted servers, because a new connection ends the login.
         session.watched(async |cluster| cluster.open(&untrusted, |_| (), note_failure).await);
 
         let mut text = String::new();

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::difference::{Difference, DifferenceKind, format_differences, group_by_kind};
 use super::labels::Labels;
 use super::plan::Items;
+use crate::ui::plural::counted;
 use crate::ui::{Screen, rows};
 
 /// The maximum number of characters in a list of users or keys. A longer list is replaced by a count.
@@ -53,9 +54,9 @@ impl Items {
             return text;
         }
         match self {
-            Self::Users(names) => format!("{} users", names.len()),
-            Self::Keys(handles) => format!("{} keys", handles.len()),
-            Self::Certificates(labels) => format!("{} certificates", labels.len()),
+            Self::Users(names) => counted(names.len(), "user"),
+            Self::Keys(handles) => counted(handles.len(), "key"),
+            Self::Certificates(labels) => counted(labels.len(), "certificate"),
         }
     }
 }

@@ -36,6 +36,7 @@ const PASSWORD: Argument = Argument::flag("-p", "password", Kind::Password, "Pas
     .or(&[PROMPT]);
 const SALT: Argument = Argument::flag("-s", "salt", Kind::Text, "Salt").help("salt");
 
+/// No HSM supports such a key, so this fails without sending a request.
 fn run(session: &mut Session<'_>) -> CommandOutput {
     Err(session.build.failed("GeneratePBEKey", Refusal::PolicyViolation.into()))
 }

@@ -135,6 +135,7 @@ impl<'t> ShellScript<'t> {
             _ => return Err(UNSUPPORTED_INPUT),
         };
 
+        // printf interprets backslashes only in its format, and not in the arguments of `%s`.
         let is_verbatim = matches!(values.as_slice(), ["printf", "%s\\n", ..]);
         if !is_verbatim && typed.contains('\\') {
             return Err("a backslash that echo or printf may interpret");

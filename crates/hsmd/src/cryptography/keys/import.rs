@@ -84,7 +84,7 @@ pub fn private(key_type: KeyType, pkcs8: &[u8]) -> Result<PlaintextKey, InvalidK
 ///
 /// # Errors
 ///
-/// Fails if the bytes are not a valid key of a supported type.
+/// Fails if the bytes are not a valid key of a supported type, or if other bytes follow the key.
 pub fn public(spki: &[u8]) -> Result<PlaintextKey, InvalidKeyError> {
     let key = SubjectPublicKeyInfoRef::from_der(spki)?;
     match encoding::key_type_of(key.algorithm.oid)? {
