@@ -76,7 +76,7 @@ impl Log {
         }
         let directory = directory.to_owned();
         if let Some(AuditPart { pruned, .. }) =
-            request(&directory, &ControlRequest::AuditPart(AFTER_ALL_RECORDS))?
+            ask_running_hsm(&directory, &ControlRequest::AuditPart(AFTER_ALL_RECORDS))?
         {
             return Ok(Self { directory, source: Source::Running, pruned });
         }
