@@ -34,9 +34,9 @@ fn the_daemon_keeps_no_password_after_a_session() {
         .with_code(1);
     wait_until(|| has_no_connections(&metrics));
     let Some(memory) = memory(&daemon) else { return skip_for_privilege(UNREADABLE) };
-    assert!(count(&memory, b"Argon2") > 0 || count(&memory, b"argon2id") > 0, "it is not the memory of hsmd");
-    let copies = PASSWORDS.map(|password| count(&memory, password.as_bytes()));
-    assert_eq!(copies, [0; 4]);
+    assert!(!copies(&memory, b"argon2id").is_empty(), "it is not the memory of hsmd");
+    let found = PASSWORDS.map(|password| copies(&memory, password.as_bytes())).concat();
+    assert!(found.is_empty(), "{found:#?}");
 }
 
 /// Covers the console's copies of the frames, but not its copies of the typed lines.
@@ -50,16 +50,12 @@ fn a_running_console_keeps_no_frame_with_a_password() {
     console.command(&format!("changePswd CU alice {}\ny", PASSWORDS[2]));
     let Some(memory) = memory(&console) else { return skip_for_privilege(UNREADABLE) };
     // In a frame, a password follows the user's name and the password's length.
-    assert!(count(&memory, b"alice") > 0, "it is not the memory of the console");
+    assert!(!copies(&memory, b"alice").is_empty(), "it is not the memory of the console");
     for (name, password) in [("admin", PASSWORDS[0]), ("alice", PASSWORDS[1]), ("alice", PASSWORDS[2])] {
         let length = u8::try_from(password.len()).unwrap();
         let framed = [name.as_bytes(), &[length], password.as_bytes()].concat();
-        println!(
-            "{password}: {} copies, {} in frames",
-            count(&memory, password.as_bytes()),
-            count(&memory, &framed)
-        );
-        assert_eq!(count(&memory, &framed), 0);
+        let found = copies(&memory, &framed);
+        assert!(found.is_empty(), "{found:#?}");
     }
 }
 
@@ -94,8 +90,8 @@ fn has_no_connections(metrics: &str) -> bool {
     page.lines().any(|line| line.starts_with("hsmd_connections{") && line.ends_with(" 0"))
 }
 
-/// Returns the non-empty writable pages of a process, or `None` if its memory cannot be read.
-fn memory(process: &Process) -> Option<Vec<u8>> {
+/// Returns the non-empty pages of each writable mapping of a process, or `None` if its memory cannot be read.
+fn memory(process: &Process) -> Option<Vec<(String, Vec<u8>)>> {
     let maps = fs::read_to_string(format!("/proc/{}/maps", process.id())).ok()?;
     let memory = File::open(format!("/proc/{}/mem", process.id())).ok()?;
     let mut all = Vec::new();
@@ -105,15 +101,22 @@ fn memory(process: &Process) -> Option<Vec<u8>> {
         let mut bytes = vec![0; usize::try_from(end - begin).unwrap()];
         // Mappings that belong to the kernel cannot be read.
         if memory.read_exact_at(&mut bytes, begin).is_ok() {
-            bytes
-                .chunks(EMPTY_PAGE.len())
-                .filter(|page| *page != EMPTY_PAGE)
-                .for_each(|page| all.extend_from_slice(page));
+            let pages = bytes.chunks(EMPTY_PAGE.len()).filter(|page| *page != EMPTY_PAGE);
+            all.push((map.to_owned(), Vec::from_iter(pages).concat()));
         }
     }
     Some(all)
 }
 
-fn count(memory: &[u8], text: &[u8]) -> usize {
-    memory.windows(text.len()).filter(|window| *window == text).count()
+/// Describes each copy of a text by its mapping and the bytes around it, which tell whose copy it is.
+fn copies(memory: &[(String, Vec<u8>)], text: &[u8]) -> Vec<String> {
+    const MARGIN: usize = 64;
+    let mut found = Vec::new();
+    for (map, bytes) in memory {
+        for (at, _) in bytes.windows(text.len()).enumerate().filter(|(_, window)| *window == text) {
+            let around = &bytes[at.saturating_sub(MARGIN)..bytes.len().min(at + text.len() + MARGIN)];
+            found.push(format!("{map}: {}", around.escape_ascii()));
+        }
+    }
+    found
 }
