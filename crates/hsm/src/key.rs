@@ -44,7 +44,7 @@ const MAX_GENERIC_SECRET: u32 = 3584;
 
 /// A key's value, encrypted.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wrapped(#[serde(with = "protocol::byte_string")] pub Vec<u8>);
+pub struct Wrapped(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
 /// A key stored in an HSM.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

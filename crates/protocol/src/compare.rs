@@ -115,14 +115,17 @@ pub struct KeyFingerprint {
     /// The key's handle, which is the same on all HSMs.
     pub handle: KeyHandle,
     /// The key's identity; see [`KeyRef`].
+    #[serde(with = "serde_bytes")]
     pub identity: [u8; 16],
     /// The owner's ID on the responding HSM.
     pub owner: UserId,
     /// The IDs, on the responding HSM, of the users that the key is shared with.
     pub shared_with: Vec<UserId>,
     /// The fingerprint of the key's value.
+    #[serde(with = "serde_bytes")]
     pub value: Fingerprint,
     /// The fingerprint of all attributes.
+    #[serde(with = "serde_bytes")]
     pub attributes: Fingerprint,
     /// The number of users who must approve a use or change of the key. If the key has a
     /// [`use_quorum`](crate::key_properties::KeyProperties::use_quorum), this number applies only to changes.

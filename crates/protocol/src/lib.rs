@@ -33,7 +33,6 @@
 pub mod amendment;
 pub mod attestation;
 pub mod attribute;
-pub mod byte_string;
 pub mod certificate;
 pub mod cipher;
 mod cluster_type;

@@ -15,7 +15,7 @@ use super::user::UserId;
 
 /// An encrypted, authenticated copy, readable by HSMs of one clone family only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MaskedObject(#[serde(with = "super::byte_string")] pub Vec<u8>);
+pub struct MaskedObject(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
 /// Exports a key as a masked object. A crypto user may export only their own keys. A crypto officer or the appliance
 /// user may export any key.

@@ -42,7 +42,7 @@ impl SecretBytes {
 /// Bytes that are wiped in bulk on drop. [`Zeroizing`] would wipe them one at a time, which takes longer than
 /// encrypting the same bytes.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WipedBytes(#[serde(with = "super::byte_string")] Vec<u8>);
+pub struct WipedBytes(#[serde(with = "serde_bytes")] Vec<u8>);
 
 impl From<Vec<u8>> for WipedBytes {
     fn from(bytes: Vec<u8>) -> Self {

@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::byte_string;
 use super::metadata::RequestMetadata;
 
 /// The maximum number of certificates on an HSM.
@@ -26,18 +25,18 @@ pub struct StoredCertificate {
     pub label: String,
     /// The ID of the certificate's key.
     pub id: Vec<u8>,
-    #[serde(with = "byte_string")]
+    #[serde(with = "serde_bytes")]
     pub subject: Vec<u8>,
-    #[serde(with = "byte_string")]
+    #[serde(with = "serde_bytes")]
     pub issuer: Vec<u8>,
     pub serial_number: Vec<u8>,
     /// The start date, in the form `20261223`.
     pub start_date: Vec<u8>,
     pub end_date: Vec<u8>,
-    #[serde(with = "byte_string")]
+    #[serde(with = "serde_bytes")]
     pub public_key_info: Vec<u8>,
     /// The certificate in DER.
-    #[serde(with = "byte_string")]
+    #[serde(with = "serde_bytes")]
     pub value: Vec<u8>,
 }
 

@@ -139,7 +139,7 @@ pub const MAX_HOST_DATA: usize = 4096;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrappedBytes {
     /// The encrypted value.
-    #[serde(with = "super::byte_string")]
+    #[serde(with = "serde_bytes")]
     pub bytes: Vec<u8>,
     /// The IV that the HSM generated, if the mechanism returns it separately. Otherwise empty.
     pub iv: Vec<u8>,
@@ -152,6 +152,6 @@ pub struct SealedBytes {
     /// AES key instead of a public key.
     pub sender: Vec<u8>,
     /// The bytes, encrypted with AES-256-GCM under the key that results from ECDH, or under the one-time key.
-    #[serde(with = "super::byte_string")]
+    #[serde(with = "serde_bytes")]
     pub sealed: Vec<u8>,
 }
