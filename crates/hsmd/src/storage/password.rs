@@ -2,7 +2,6 @@
 
 use argon2::password_hash::phc::{self, Output, ParamsString, Salt};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
-use zeroize::Zeroize;
 
 use super::settings::HashCost;
 use hsm::PasswordHash;
@@ -102,7 +101,9 @@ impl Memory {
         let argon2 = Argon2::new(algorithm, version, params.clone());
         let hashed =
             argon2.hash_password_into_with_memory(password.expose().as_bytes(), salt, output, &mut *blocks);
-        blocks.iter_mut().for_each(Zeroize::zeroize);
+        // The barrier keeps the compiler from removing these writes. `Zeroize` would write one word at a time.
+        blocks.fill(Block::new());
+        zeroize::optimization_barrier(blocks);
         hashed.ok()?;
         Output::new(output).ok()
     }
