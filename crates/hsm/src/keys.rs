@@ -315,9 +315,12 @@ impl Keys {
     pub(super) fn change(&mut self, handle: KeyHandle, modify: impl FnOnce(&mut Key)) {
         let session = self.session.get_mut(&handle).map(|(_, key)| key);
         let Some(key) = self.token.get_mut(&handle).or(session) else { return };
-        self.related.remove(handle, key);
+        let before = Arc::clone(key);
         change(key, modify);
-        self.related.add(handle, key);
+        if *key != before {
+            self.related.remove(handle, &before);
+            self.related.add(handle, key);
+        }
     }
 
     /// Returns the keys with this value that carry a decision which an older copy could undo: they have `CKA_TRUSTED`,

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::AuditRecord;
-use crate::{Context, Event, Hsm};
+use crate::{Context, Hsm};
 use protocol::Request;
 use protocol::key::{KeyClass, KeyHandle};
 
@@ -55,22 +55,22 @@ impl Hsm {
 }
 
 impl Context<'_> {
-    /// Returns the field for a key that the request names, or that one of its events creates.
-    pub(super) fn key_field(&self, key: KeyHandle, request: &Request, events: &[Event]) -> KeyField {
+    /// Returns the field for a key that the request names, or that is among those which it has `created`.
+    pub(super) fn key_field(
+        &self,
+        key: KeyHandle,
+        request: &Request,
+        created: &[(KeyHandle, KeyClass)],
+    ) -> KeyField {
         // AWS's log shows a deleted key in the private key's field, even if it is a public key.
         if let Request::DeleteKey(_) = request {
             return KeyField::Private;
         }
-        let created_key = |event: &Event| {
-            let Event::KeyCreated { handle, key, .. } = event else { return None };
-            Some((*handle, key.attributes.class))
-        };
-        let created: Vec<_> = events.iter().filter_map(created_key).collect();
         // If one of these requests creates two keys, they are a pair with the public key first. One record shows both.
         if let (
             Request::GenerateKey(_) | Request::GenerateByTemplate(_) | Request::CreateKeys(_),
             [_public, (private, _)],
-        ) = (request, created.as_slice())
+        ) = (request, created)
         {
             return KeyField::PublicOf(*private);
         }

@@ -205,12 +205,17 @@ impl Context<'_> {
     ) -> Vec<AuditedCommand> {
         let Some(opcode) = request.opcode() else { return Vec::new() };
         let user = self.audited_user(request).map(|(user_type, name)| (user_type, logged_name(name)));
+        let created_key = |event: &Event| {
+            let Event::KeyCreated { handle, key, .. } = event else { return None };
+            Some((*handle, key.attributes.class))
+        };
+        let created: Vec<_> = events.iter().filter_map(created_key).collect();
         let command = |BatchItem { key, refusal }: &BatchItem| AuditedCommand {
             opcode: Opcode(opcode),
             session: self.caller,
             refusal: *refusal,
             user: user.clone(),
-            key: key.or(request.key()).map(|key| (key, self.key_field(key, request, events))),
+            key: key.or(request.key()).map(|key| (key, self.key_field(key, request, &created))),
             shares: self.shares_of(request),
         };
         items.iter().map(command).collect()

@@ -94,6 +94,7 @@ impl Record {
     /// Makes this the least record that has the changes of both.
     pub fn join(&mut self, other: &Self) {
         self.copies.join(&other.copies);
+        self.rights.reserve_exact(other.rights.len().saturating_sub(self.rights.len()));
         for (right, dots) in &other.rights {
             let index = self.position(right).unwrap_or_else(|index| {
                 self.rights.insert(index, (right.clone(), Dots::default()));

@@ -206,6 +206,9 @@ impl Records {
 
     /// Replaces the record of a key. A tombstone is unsettled afterwards.
     pub(crate) fn set(&mut self, key: KeyRef, record: Record) {
+        if self.has_key(key) && self.of(key.handle) == Some(&record) {
+            return;
+        }
         self.forget(key);
         if !record.exists() {
             // Encoding these types cannot fail.
