@@ -10,7 +10,7 @@ use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, getxattr, listxattr};
 use serde::{Deserialize, Serialize};
 
 /// The extended attributes in which Linux keeps a file's ACL, and the ACL that a directory passes on to new files.
-const ACL: &[u8] = b"system.posix_acl_access";
+pub(crate) const ACL: &[u8] = b"system.posix_acl_access";
 const DEFAULT_ACL: &[u8] = b"system.posix_acl_default";
 
 /// The limit of Linux on the value of an extended attribute, and on the list of a file's attributes.

@@ -10,12 +10,12 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use rustix::fs::{Access, OFlags, access};
+use rustix::fs::{Access, OFlags, XattrFlags, access, fsetxattr};
 use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::attributes::Attributes;
+use crate::attributes::{ACL, Attributes};
 use crate::rehearsal::journal;
 use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
@@ -44,25 +44,29 @@ pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
 }
 
-/// Gives a regular file its earlier content, attributes and modification time again.
+/// Gives a regular file its earlier content, mode, ACL and modification time again.
 pub(crate) fn restore(
     target: &Path,
     content: &[u8],
-    attributes: &Attributes,
+    mode: u32,
+    acl: Option<&[u8]>,
     modified: SystemTime,
 ) -> io::Result<()> {
-    // The earlier content may be a secret, which must not get further readers even for a moment.
-    let has_same_attributes = Attributes::of(target)? == *attributes;
-    let readers = if has_same_attributes { Readers::Everybody } else { Readers::Owner };
+    // The earlier content may be a secret, which must not get a wider mode even for a moment.
+    let has_same_mode = fs::metadata(target)?.mode() == mode;
+    let readers = if has_same_mode { Readers::Everybody } else { Readers::Owner };
     StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()?;
 
     let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
     // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
     let _ = file.set_modified(modified);
-    if !has_same_attributes {
-        attributes.give_to(&file, target);
+    // A file loses its ACL when it gets a secret. With the earlier mode alone, its group would get the ACL's mask.
+    if let Some(acl) = acl
+        && Attributes::of(target)?.acl.is_none()
+    {
+        fsetxattr(&file, ACL, acl, XattrFlags::empty())?;
     }
-    Ok(())
+    if has_same_mode { Ok(()) } else { file.set_permissions(Permissions::from_mode(mode)) }
 }
 
 /// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without

@@ -14,10 +14,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use crate::daemon::certificates::openssl;
+use crate::user_files::numbered_copies::{ACL, acl_with_mask};
 use files::Files;
+use rustix::fs::{XattrFlags, getxattr, setxattr};
+use rustix::io::Errno;
 use testutils::cluster::{Cluster, listed_users};
 use testutils::environment::clean_command;
 use testutils::needs;
+use testutils::privileges::bound_by_modes;
 use testutils::process::{assert_installed, configure, console, hsmd, kmu, run, utf8};
 
 #[test]
@@ -111,6 +115,26 @@ fn only_changed_files_are_backed_up() {
     assert!(files.read(".cmu.bak2").contains("\"10.7.7.7\""), "{}", files.read(".cmu.bak2"));
     for name in [".cmu", ".cmu.bak", ".cmu.bak2"] {
         assert_eq!(fs::metadata(files.path(name)).unwrap().permissions().mode() & 0o777, 0o640, "{name}");
+    }
+}
+
+#[test]
+fn a_read_only_file_keeps_its_acl_and_its_mode() {
+    let files = Files::new();
+    match setxattr(&files.console, ACL, &acl_with_mask(4), XattrFlags::empty()) {
+        // This file system has no ACLs.
+        Err(Errno::NOTSUP) => return,
+        result => result.unwrap(),
+    }
+    fs::set_permissions(&files.console, fs::Permissions::from_mode(0o440)).unwrap();
+
+    for address in ["10.7.7.7", "10.8.8.8"] {
+        let mut command = bound_by_modes("configure");
+        run(command.args(["-a", address, "--cmu-config", utf8(&files.console)]), "").with_code(0);
+
+        assert!(fs::read_to_string(&files.console).unwrap().contains(address));
+        assert_eq!(fs::metadata(&files.console).unwrap().permissions().mode() & 0o777, 0o440);
+        assert_eq!(getxattr(&files.console, ACL, &mut [0; 64]), Ok(acl_with_mask(4).len()));
     }
 }
 

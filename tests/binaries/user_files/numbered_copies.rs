@@ -10,7 +10,6 @@ use rustix::io::Errno;
 use tempfile::TempDir;
 use testutils::environment::clean_command;
 use testutils::needs;
-use testutils::privileges::bound_by_modes;
 use testutils::process::{console, program_path, run};
 
 /// Returns a directory with an officer's `key` and registration `token`, and with an earlier signature in `out`.
@@ -59,26 +58,6 @@ pub(crate) fn acl_with_mask(mask: u8) -> Vec<u8> {
         acl.extend([tag, 0, permissions, 0, 0xff, 0xff, 0xff, 0xff]);
     }
     acl
-}
-
-#[test]
-fn a_read_only_file_keeps_its_acl_and_its_mode() {
-    let home = directory_with("sig", 0o660);
-    let path = home.path().join("sig");
-    match setxattr(&path, ACL, &acl_with_mask(4), XattrFlags::empty()) {
-        // This file system has no ACLs.
-        Err(Errno::NOTSUP) => return,
-        result => result.unwrap(),
-    }
-    fs::set_permissions(&path, Permissions::from_mode(0o440)).unwrap();
-
-    for _ in 0..2 {
-        sign(&mut bound_by_modes("cloudhsm_mgmt_util"), home.path(), "sig");
-
-        assert_ne!(fs::read(&path).unwrap(), [0; 256]);
-        assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o440);
-        assert_eq!(getxattr(&path, ACL, &mut [0; 64]), Ok(acl_with_mask(4).len()));
-    }
 }
 
 #[test]

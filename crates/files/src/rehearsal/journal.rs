@@ -64,7 +64,8 @@ pub(super) struct Earlier {
     /// The hidden copy. An empty file, such as `mktemp` creates, needs none.
     pub(super) copy: Option<OsString>,
     pub(super) state: State,
-    pub(super) attributes: Attributes,
+    pub(super) mode: u32,
+    pub(super) acl: Option<Vec<u8>>,
 }
 
 /// The version of a file.
@@ -234,8 +235,9 @@ impl Earlier {
         state: State,
         back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
     ) -> io::Result<Self> {
-        let copy = if fs::metadata(path)?.len() == 0 { None } else { Some(back_up(path)?.into()) };
-        Ok(Self { copy, state, attributes: Attributes::of(path)? })
+        let metadata = fs::metadata(path)?;
+        let copy = if metadata.len() == 0 { None } else { Some(back_up(path)?.into()) };
+        Ok(Self { copy, state, mode: metadata.mode(), acl: Attributes::of(path)?.acl })
     }
 }
 

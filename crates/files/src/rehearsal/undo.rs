@@ -171,9 +171,13 @@ fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Resu
 fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {
     let content = earlier.copy.as_ref().map_or(Ok(Zeroizing::default()), |copy| content_of(copy.as_ref()));
     match content {
-        Ok(content) if digest(&content) == earlier.state.digest => {
-            Ok(replace::restore(path, &content, &earlier.attributes, earlier.state.modified)?)
-        }
+        Ok(content) if digest(&content) == earlier.state.digest => Ok(replace::restore(
+            path,
+            &content,
+            earlier.mode,
+            earlier.acl.as_deref(),
+            earlier.state.modified,
+        )?),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Err(Obstacle::CopyDamaged),
     }
