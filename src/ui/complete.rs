@@ -4,8 +4,6 @@ use std::fs;
 use std::path::Path;
 use std::rc::Rc;
 
-use rustyline::completion::Pair;
-
 use super::fold::truncate;
 use super::sanitize::shown;
 
@@ -50,18 +48,25 @@ impl Completion {
 /// Completes a line up to the cursor. It must offer nothing for a secret.
 pub(crate) type Complete = Rc<dyn Fn(&str) -> Completion>;
 
+/// A completion, ready for the line editor.
+pub(super) struct Suggestion {
+    /// The entry in the list of choices.
+    pub(super) display: String,
+    pub(super) replacement: String,
+}
+
 /// The maximum width of a description, in columns.
 const DESCRIPTION_WIDTH: usize = 48;
 
 /// Returns the offset of the line's last word, and the possible replacements for that word. Letter case is ignored. A
 /// complete word is followed by a space, so that the next one can be typed at once.
-pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Pair>) {
+pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, Vec<Suggestion>) {
     let last_space = line.rfind(|character: char| character.is_ascii_whitespace());
     let start = last_space.map_or(0, |at| at.saturating_add(1));
     let typed = line.get(start..).unwrap_or_default();
-    let mut found: Vec<Pair> = match completion {
+    let mut found: Vec<Suggestion> = match completion {
         Completion::Words(words) => {
-            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_pair).collect()
+            words.iter().filter(|candidate| has_prefix(&candidate.word, typed)).map(to_suggestion).collect()
         }
         Completion::Path => {
             let mut paths = complete_path(typed);
@@ -69,7 +74,7 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
             if paths.iter().any(|path| path.starts_with(typed)) {
                 paths.retain(|path| path.starts_with(typed));
             }
-            paths.into_iter().map(|path| Pair { display: path.clone(), replacement: path }).collect()
+            paths.into_iter().map(|path| Suggestion { display: path.clone(), replacement: path }).collect()
         }
     };
     // Key handles and user IDs sort as numbers.
@@ -80,12 +85,12 @@ pub(super) fn complete_last_word(line: &str, completion: Completion) -> (usize, 
     (start, found)
 }
 
-fn to_pair(Candidate { word, description }: &Candidate) -> Pair {
+fn to_suggestion(Candidate { word, description }: &Candidate) -> Suggestion {
     let display = match description.as_str() {
         "" => format!("{word} "),
         description => format!("{word} ({})", truncate(&shown(description), DESCRIPTION_WIDTH)),
     };
-    Pair { display, replacement: format!("{word} ") }
+    Suggestion { display, replacement: format!("{word} ") }
 }
 
 fn has_prefix(word: &str, prefix: &str) -> bool {

@@ -8,7 +8,6 @@ use super::derivation::DeriveKey;
 use super::key::{CreatePublicByTemplate, GenerateByTemplate, KeyHandle, KeyTemplate};
 use super::key_templates::KeyTemplates;
 use super::metadata::RequestMetadata;
-use super::operation::Operation;
 use super::service::Service;
 use super::wrap::UnwrapByTemplate;
 
@@ -70,6 +69,11 @@ impl KeySource {
     }
 }
 
+// The opcodes in the audit log, which are those of the operations in `KeySource`.
+const CN_UNWRAP_KEY: u16 = 0x1b;
+const CN_CREATE_OBJECT: u16 = 0x1006;
+const CN_DERIVE_KEY: u16 = 0x1010;
+
 impl RequestMetadata for CreateKeys {
     fn key(&self) -> Option<KeyHandle> {
         match &self.source {
@@ -82,9 +86,9 @@ impl RequestMetadata for CreateKeys {
     fn opcode(&self, listed: Option<u16>) -> Option<u16> {
         match &self.source {
             KeySource::Generate(generate) => generate.opcode(listed),
-            KeySource::Unwrap(_) => UnwrapByTemplate::OPCODE,
-            KeySource::Public(_) => CreatePublicByTemplate::OPCODE,
-            KeySource::Derive(_) => DeriveKey::OPCODE,
+            KeySource::Unwrap(_) => Some(CN_UNWRAP_KEY),
+            KeySource::Public(_) => Some(CN_CREATE_OBJECT),
+            KeySource::Derive(_) => Some(CN_DERIVE_KEY),
         }
     }
 

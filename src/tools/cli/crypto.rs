@@ -271,7 +271,8 @@ impl Input {
                 SignatureAlgorithm::Prehashed(scheme, hash)
             }
             (DataType::Digest, _) => {
-                let (wanted, given) = (hash.bytes(), data.len());
+                let wanted = hash.bytes();
+                let given = data.len();
                 return Err(CliError(format!(
                     "A digest of this hash function has {wanted} bytes, not {given}"
                 )));

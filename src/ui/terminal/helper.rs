@@ -26,7 +26,7 @@ use super::paste::without_prompt;
 use super::secrets::Secrets;
 use super::state_label::{StateLabel, dim, has_colours};
 use crate::ui::Language;
-use crate::ui::complete::complete_last_word;
+use crate::ui::complete::{Suggestion, complete_last_word};
 use crate::ui::fold::truncate;
 use crate::ui::redaction::redact_continued;
 use crate::ui::tty::Tty;
@@ -193,7 +193,9 @@ impl Completer for EditorHelper {
 
     fn complete(&self, line: &str, pos: usize, _ctx: &Context<'_>) -> rustyline::Result<(usize, Vec<Pair>)> {
         let line = line.get(..pos).unwrap_or_default();
-        Ok(complete_last_word(line, (self.language.complete)(line)))
+        let (start, found) = complete_last_word(line, (self.language.complete)(line));
+        let pair = |Suggestion { display, replacement }| Pair { display, replacement };
+        Ok((start, found.into_iter().map(pair).collect()))
     }
 }
 
