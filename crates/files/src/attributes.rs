@@ -10,7 +10,7 @@ use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, getxattr, listxattr};
 use serde::{Deserialize, Serialize};
 
 /// The extended attributes in which Linux keeps a file's ACL, and the ACL that a directory passes on to new files.
-pub(crate) const ACL: &[u8] = b"system.posix_acl_access";
+const ACL: &[u8] = b"system.posix_acl_access";
 const DEFAULT_ACL: &[u8] = b"system.posix_acl_default";
 
 /// The limit of Linux on the value of an extended attribute, and on the list of a file's attributes.
@@ -21,7 +21,7 @@ const GROUP_BITS: u32 = 0o070;
 const OTHERS_BITS: u32 = 0o007;
 
 /// What a file or a directory has besides its content and its times.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attributes {
     owner: u32,
     group: u32,
@@ -46,7 +46,12 @@ impl Attributes {
         })
     }
 
-    /// Gives these attributes to a new, private file, which is open as `file`, and returns whether it has got all of
+    /// Returns whether the same users may do the same things with both files.
+    pub(crate) fn grants_same_access(&self, other: &Self) -> bool {
+        (self.owner, self.group, self.mode, &self.acl) == (other.owner, other.group, other.mode, &other.acl)
+    }
+
+    /// Gives these attributes to a private file, which is open as `file`, and returns whether it has got all of
     /// them. Only root can give a file away, and some file systems store less than others. Whatever is missing, the
     /// file gets no further readers.
     pub(crate) fn give_to(&self, file: &File, path: &Path) -> bool {

@@ -10,12 +10,12 @@ use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use rustix::fs::{Access, OFlags, XattrFlags, access, fsetxattr};
+use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
 use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
-use crate::attributes::{ACL, Attributes};
+use crate::attributes::Attributes;
 use crate::rehearsal::journal;
 use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
@@ -44,29 +44,23 @@ pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
 }
 
-/// Gives a regular file its earlier content, mode, ACL and modification time again.
-pub(crate) fn restore(
-    target: &Path,
-    content: &[u8],
-    mode: u32,
-    acl: Option<&[u8]>,
-    modified: SystemTime,
-) -> io::Result<()> {
-    // The earlier content may be a secret, which must not get a wider mode even for a moment.
-    let has_same_mode = fs::metadata(target)?.mode() == mode;
-    let readers = if has_same_mode { Readers::Everybody } else { Readers::Owner };
-    StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()?;
+/// Gives a regular file its earlier content again. That content may be a secret, so the file becomes private if its
+/// attributes are no longer the `earlier` ones.
+pub(crate) fn restore_content(target: &Path, content: &[u8], earlier: &Attributes) -> io::Result<()> {
+    let readers = if Attributes::of(target)? == *earlier { Readers::Everybody } else { Readers::Owner };
+    StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()
+}
 
+/// Gives a regular file its earlier modification time, and as many of its `earlier` attributes as this user can set.
+pub(crate) fn restore_metadata(target: &Path, earlier: &Attributes, modified: SystemTime) -> io::Result<()> {
     let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
     // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
     let _ = file.set_modified(modified);
-    // A file loses its ACL when it gets a secret. With the earlier mode alone, its group would get the ACL's mask.
-    if let Some(acl) = acl
-        && Attributes::of(target)?.acl.is_none()
-    {
-        fsetxattr(&file, ACL, acl, XattrFlags::empty())?;
+    if Attributes::of(target)? != *earlier {
+        restrict_if_secret(&file, Readers::Owner)?;
+        earlier.give_to(&file, target);
     }
-    if has_same_mode { Ok(()) } else { file.set_permissions(Permissions::from_mode(mode)) }
+    Ok(())
 }
 
 /// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without

@@ -3,9 +3,11 @@
 use std::fs;
 
 use rustix::fs::{XattrFlags, getxattr, setxattr};
+use rustix::io::Errno;
 use testutils::cluster::Cluster;
 use testutils::cover::OPT;
 use testutils::needs_cover;
+use testutils::privileges::may_unshare;
 use testutils::process::Process;
 
 use crate::user_files::numbered_copies::{ACL, DEFAULT_ACL, acl_with_mask};
@@ -71,7 +73,10 @@ fn the_same_content_through_two_names_of_a_file_is_undone() {
 #[test]
 fn a_file_that_is_put_back_has_its_own_acl_and_extended_attributes() {
     let cluster = with_files();
-    let steps = "kmu unWrapKey -f read -w old; kmu unWrapKey -f shared -w old; rm read shared
+    // The script itself gives the new `first.wrapped` an ACL and another attribute, but the same mode.
+    let steps = "cp --attributes-only --preserve=mode shared first.wrapped
+        cp --attributes-only --preserve=xattr shared first.wrapped || true
+        kmu unWrapKey -f read -w old; kmu unWrapKey -f shared -w old; rm read shared
         kmu exSymKey -k 6 -w old -out notes";
     write_script(&cluster, &format!("{ROTATE}{steps}"));
     feed(&cluster, "cp -p first.wrapped read; cp -p first.wrapped shared", "").with_code(0);
@@ -96,6 +101,31 @@ fn a_file_that_is_put_back_has_its_own_acl_and_extended_attributes() {
     feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0);
 
     assert_eq!(state(), before);
+}
+
+#[test]
+fn an_acl_that_cannot_be_put_back_is_reported_and_the_file_stays_private() {
+    if !may_unshare(&[]) {
+        return;
+    }
+    let cluster = with_files();
+    let notes = cluster.path("../notes");
+    // The ACL lets user 2001 read. That user does not exist in the namespace, so nobody there can set this ACL.
+    let mut acl = acl_with_mask(4);
+    acl.splice(12..12, [0x02, 0, 4, 0].into_iter().chain(2001_u32.to_le_bytes()));
+    match setxattr(&notes, ACL, &acl, XattrFlags::empty()) {
+        // This file system has no ACLs, or the tests themselves run in such a namespace.
+        Err(Errno::NOTSUP | Errno::INVAL) => return,
+        result => result.unwrap(),
+    }
+    write_script(&cluster, &format!("{ROTATE}kmu exSymKey -k first -w new -out notes"));
+
+    let log = feed(&cluster, &format!("unshare --map-root-user {EXEC} sh -e script"), "").with_code(0).stderr;
+
+    let left: Vec<_> = log.split_once(LEFT).expect(&log).1.lines().skip(1).collect();
+    assert!(matches!(left[..], [line] if line.contains("/notes: its content is back, but")), "{log}");
+    let (mode, _, content) = &files_beside(&cluster)["notes"];
+    assert_eq!((mode & 0o777, content.as_slice()), (0o600, b"mine\n".as_slice()));
 }
 
 #[test]
@@ -197,6 +227,20 @@ fn the_earlier_content_outlasts_a_kill_and_later_rehearsals() {
     );
     assert_eq!(files_beside(&cluster)[".before-rehearsal.first.wrapped"], before);
     assert_eq!(fs::read_dir(cluster.path("../tmp")).unwrap().count(), 0);
+}
+
+#[test]
+fn a_killed_rehearsal_of_release_2_is_reported() {
+    let cluster = with_files();
+    let killed = start_rotation(&cluster);
+    killed.signal("-KILL");
+    killed.end();
+    let to_release_2 = r#"sed -i 's/"attributes":{[^}]*}/"mode":33184/' tmp/*/journal/*"#;
+    feed(&cluster, &format!("{to_release_2}; grep -q 33184 tmp/*/journal/*"), "").with_code(0);
+
+    let log = feed(&cluster, &format!("{EXEC} true"), "").with_code(0).stderr;
+
+    assert!(log.contains("/.before-rehearsal.first.wrapped"), "{log}");
 }
 
 #[test]

@@ -64,8 +64,9 @@ pub(super) struct Earlier {
     /// The hidden copy. An empty file, such as `mktemp` creates, needs none.
     pub(super) copy: Option<OsString>,
     pub(super) state: State,
-    pub(super) mode: u32,
-    pub(super) acl: Option<Vec<u8>>,
+    /// A journal of release 2 has none. It is read only to report what a killed rehearsal has left.
+    #[serde(default)]
+    pub(super) attributes: Attributes,
 }
 
 /// The version of a file.
@@ -235,9 +236,8 @@ impl Earlier {
         state: State,
         back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
     ) -> io::Result<Self> {
-        let metadata = fs::metadata(path)?;
-        let copy = if metadata.len() == 0 { None } else { Some(back_up(path)?.into()) };
-        Ok(Self { copy, state, mode: metadata.mode(), acl: Attributes::of(path)?.acl })
+        let copy = if fs::metadata(path)?.len() == 0 { None } else { Some(back_up(path)?.into()) };
+        Ok(Self { copy, state, attributes: Attributes::of(path)? })
     }
 }
 

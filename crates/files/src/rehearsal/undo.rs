@@ -12,6 +12,7 @@ use zeroize::Zeroizing;
 use super::inputs::{INPUTS, Input, Rescued};
 use super::journal::{Earlier, History, JOURNAL, Journal, State, Step, Writes, content_of, digest};
 use crate::access_log::canonical;
+use crate::attributes::Attributes;
 use crate::{os_error_text, replace};
 
 /// The name of the journal once its rehearsal has ended.
@@ -44,6 +45,8 @@ pub enum Obstacle {
     Gone,
     #[error("the copy of its earlier content has been changed or removed")]
     CopyDamaged,
+    #[error("its content is back, but its owner, group, mode or ACL could not be set as before")]
+    OtherAccess,
     #[error("written by a rehearsal that was killed")]
     Killed,
     #[error("{}", os_error_text(.0))]
@@ -151,33 +154,32 @@ fn undo_step(path: &Path, step: &Step) -> Result<(), Obstacle> {
 
 fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Result<(), Obstacle> {
     let now = State::of(path)?;
-    match earlier {
+    let Some(earlier) = earlier else {
         // Loses nothing: a tool has created the file, which still has the tool's content.
-        None if written.have_left(now) => fs::remove_file(path)?,
-        Some(earlier) if written.have_left(now) => put_back(path, earlier)?,
-        // The write has failed, has changed nothing, or the script has put the file back itself. The step before this
-        // one knows the file by its time, too.
-        Some(earlier) if earlier.state.digest == now.digest => {
-            let _ = fs::File::open(path).and_then(|file| file.set_modified(earlier.state.modified));
+        return if written.have_left(now) { Ok(fs::remove_file(path)?) } else { Err(Obstacle::Changed) };
+    };
+    // The content is as before if the write has failed or changed nothing, or if the script has put it back itself.
+    if now.digest != earlier.state.digest {
+        if !written.have_left(now) {
+            return Err(Obstacle::Changed);
         }
-        None | Some(_) => return Err(Obstacle::Changed),
+        replace::restore_content(path, &earlier_content(earlier)?, &earlier.attributes)?;
+    }
+    // The step before this one knows the file by its time, too.
+    replace::restore_metadata(path, &earlier.attributes, earlier.state.modified)?;
+    if !Attributes::of(path)?.grants_same_access(&earlier.attributes) {
+        return Err(Obstacle::OtherAccess);
     }
     // The script may have removed the copy, together with its directory.
-    let copy = earlier.and_then(|it| it.copy.as_ref()).filter(|copy| Path::new(copy).exists());
+    let copy = earlier.copy.as_ref().filter(|copy| Path::new(copy).exists());
     // Loses nothing: the file has the content of this copy again.
     Ok(copy.map_or(Ok(()), fs::remove_file)?)
 }
 
-fn put_back(path: &Path, earlier: &Earlier) -> Result<(), Obstacle> {
+fn earlier_content(earlier: &Earlier) -> Result<Zeroizing<Vec<u8>>, Obstacle> {
     let content = earlier.copy.as_ref().map_or(Ok(Zeroizing::default()), |copy| content_of(copy.as_ref()));
     match content {
-        Ok(content) if digest(&content) == earlier.state.digest => Ok(replace::restore(
-            path,
-            &content,
-            earlier.mode,
-            earlier.acl.as_deref(),
-            earlier.state.modified,
-        )?),
+        Ok(content) if digest(&content) == earlier.state.digest => Ok(content),
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
         Ok(_) | Err(_) => Err(Obstacle::CopyDamaged),
     }
