@@ -21,7 +21,7 @@ const GROUP_BITS: u32 = 0o070;
 const OTHERS_BITS: u32 = 0o007;
 
 /// What a file or a directory has besides its content and its times.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Attributes {
     owner: u32,
     group: u32,
@@ -55,6 +55,7 @@ impl Attributes {
     /// them. Only root can give a file away, and some file systems store less than others. Whatever is missing, the
     /// file gets no further readers.
     pub(crate) fn give_to(&self, file: &File, path: &Path) -> bool {
+        // Comparing the groups would not do, because a user namespace shows one number for all groups that it lacks.
         let has_same_group = fchown(file, None, Some(self.group)).is_ok();
         let _ = fchown(file, Some(self.owner), None);
 

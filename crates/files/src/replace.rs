@@ -44,19 +44,20 @@ pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
 }
 
-/// Gives a regular file its earlier content again. That content may be a secret, so the file becomes private if its
-/// attributes are no longer the `earlier` ones.
+/// Gives a regular file its earlier content again. That content may be a secret, so the file becomes private unless
+/// it still grants the `earlier` access.
 pub(crate) fn restore_content(target: &Path, content: &[u8], earlier: &Attributes) -> io::Result<()> {
-    let readers = if Attributes::of(target)? == *earlier { Readers::Everybody } else { Readers::Owner };
+    let has_same_access = Attributes::of(target)?.grants_same_access(earlier);
+    let readers = if has_same_access { Readers::Everybody } else { Readers::Owner };
     StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()
 }
 
-/// Gives a regular file its earlier modification time, and as many of its `earlier` attributes as this user can set.
+/// Gives a regular file its earlier modification time, and as much of the `earlier` access as this user can grant.
 pub(crate) fn restore_metadata(target: &Path, earlier: &Attributes, modified: SystemTime) -> io::Result<()> {
     let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
     // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
     let _ = file.set_modified(modified);
-    if Attributes::of(target)? != *earlier {
+    if !Attributes::of(target)?.grants_same_access(earlier) {
         restrict_if_secret(&file, Readers::Owner)?;
         earlier.give_to(&file, target);
     }

@@ -73,9 +73,8 @@ fn the_same_content_through_two_names_of_a_file_is_undone() {
 #[test]
 fn a_file_that_is_put_back_has_its_own_acl_and_extended_attributes() {
     let cluster = with_files();
-    // The script itself gives the new `first.wrapped` an ACL and another attribute, but the same mode.
+    // The script itself gives the new `first.wrapped` an ACL, but the same mode.
     let steps = "cp --attributes-only --preserve=mode shared first.wrapped
-        cp --attributes-only --preserve=xattr shared first.wrapped || true
         kmu unWrapKey -f read -w old; kmu unWrapKey -f shared -w old; rm read shared
         kmu exSymKey -k 6 -w old -out notes";
     write_script(&cluster, &format!("{ROTATE}{steps}"));
@@ -230,17 +229,16 @@ fn the_earlier_content_outlasts_a_kill_and_later_rehearsals() {
 }
 
 #[test]
-fn a_killed_rehearsal_of_release_2_is_reported() {
+fn what_a_tool_of_release_2_has_recorded_is_undone() {
     let cluster = with_files();
-    let killed = start_rotation(&cluster);
-    killed.signal("-KILL");
-    killed.end();
-    let to_release_2 = r#"sed -i 's/"attributes":{[^}]*}/"mode":33184/' tmp/*/journal/*"#;
-    feed(&cluster, &format!("{to_release_2}; grep -q 33184 tmp/*/journal/*"), "").with_code(0);
+    let as_in_release_2 = r#"sed -i 's/"attributes":{[^}]*}/"mode":33184/' "$CLOUDHSM_REHEARSAL"/journal/*
+        grep -q 33184 "$CLOUDHSM_REHEARSAL"/journal/*"#;
+    write_script(&cluster, &format!("{ROTATE}{as_in_release_2}"));
+    let before = files_beside(&cluster);
 
-    let log = feed(&cluster, &format!("{EXEC} true"), "").with_code(0).stderr;
+    let log = feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0).stderr;
 
-    assert!(log.contains("/.before-rehearsal.first.wrapped"), "{log}");
+    assert_eq!(files_beside(&cluster), before, "{log}");
 }
 
 #[test]

@@ -64,9 +64,8 @@ pub(super) struct Earlier {
     /// The hidden copy. An empty file, such as `mktemp` creates, needs none.
     pub(super) copy: Option<OsString>,
     pub(super) state: State,
-    /// A journal of release 2 has none. It is read only to report what a killed rehearsal has left.
-    #[serde(default)]
-    pub(super) attributes: Attributes,
+    /// The tools of release 2 record none. The file then keeps the attributes that it has at the end.
+    pub(super) attributes: Option<Attributes>,
 }
 
 /// The version of a file.
@@ -237,7 +236,7 @@ impl Earlier {
         back_up: impl FnOnce(&Path) -> io::Result<PathBuf>,
     ) -> io::Result<Self> {
         let copy = if fs::metadata(path)?.len() == 0 { None } else { Some(back_up(path)?.into()) };
-        Ok(Self { copy, state, attributes: Attributes::of(path)? })
+        Ok(Self { copy, state, attributes: Some(Attributes::of(path)?) })
     }
 }
 

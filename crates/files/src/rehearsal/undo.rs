@@ -158,16 +158,17 @@ fn undo_writes(path: &Path, earlier: Option<&Earlier>, written: &Writes) -> Resu
         // Loses nothing: a tool has created the file, which still has the tool's content.
         return if written.have_left(now) { Ok(fs::remove_file(path)?) } else { Err(Obstacle::Changed) };
     };
+    let attributes = earlier.attributes.clone().map_or_else(|| Attributes::of(path), Ok)?;
     // The content is as before if the write has failed or changed nothing, or if the script has put it back itself.
     if now.digest != earlier.state.digest {
         if !written.have_left(now) {
             return Err(Obstacle::Changed);
         }
-        replace::restore_content(path, &earlier_content(earlier)?, &earlier.attributes)?;
+        replace::restore_content(path, &earlier_content(earlier)?, &attributes)?;
     }
     // The step before this one knows the file by its time, too.
-    replace::restore_metadata(path, &earlier.attributes, earlier.state.modified)?;
-    if !Attributes::of(path)?.grants_same_access(&earlier.attributes) {
+    replace::restore_metadata(path, &attributes, earlier.state.modified)?;
+    if !Attributes::of(path)?.grants_same_access(&attributes) {
         return Err(Obstacle::OtherAccess);
     }
     // The script may have removed the copy, together with its directory.
