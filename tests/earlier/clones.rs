@@ -1,11 +1,14 @@
 //! An HSM and its clone, which an earlier release has changed and copied between. `tests/earlier/make-clones` created
 //! them, and says what has happened to each key and user.
 
-use testutils::process::{Exited, Process, console, run, utf8};
+use testutils::process::{Exited, Process, console, hsmd, run, utf8};
 
 use crate::Fixture;
 
-const RELEASES: [&str; 3] = ["4069609-clones", "cfe7037-clones", "bdae4d9-clones"];
+const RELEASES: [&str; 4] = ["4069609-clones", "cfe7037-clones", "bdae4d9-clones", "e0f40e4-clones"];
+
+/// The archive of `tests/earlier/make-certificates`.
+const CERTIFICATES: &str = "e0f40e4-certificates";
 
 /// Server 0 is the cluster, and server 1 its clone. Each runs in a fixture of its own, which has its own address.
 struct Pair {
@@ -65,4 +68,30 @@ fn a_masked_object_is_not_shared_with_the_successor_of_a_deleted_user() {
         pair.fixtures[0].keys("cluster", &[format!("insertMaskedObject -f {}", utf8(&file))]);
         assert_eq!(pair.has(0, ["filed bob", "filed erin"]), [true, false], "{release}");
     }
+}
+
+#[test]
+fn a_copied_certificate_is_still_on_the_clone_and_a_removed_one_is_not() {
+    let pair = Pair::of(CERTIFICATES);
+    pair.play("compareHSM").with_code(0);
+    let output = pair.play("server 1\nsyncHSM all -delete").with_code(0).stdout;
+    assert!(!output.contains("certificate"), "{output}");
+
+    testutils::needs!("pkcs11-tool");
+    let clone = &pair.fixtures[1];
+    assert_eq!(clone.certificate("clone", "copied"), std::fs::read(clone.path("data/copied")).ok());
+    assert_eq!(clone.certificate("clone", "removed"), None);
+}
+
+#[test]
+fn a_backup_with_copied_certificates_is_restored_but_none_that_a_rehearsal_has_made() {
+    let fixture = Fixture::of(CERTIFICATES);
+    let restore = |backup: &str| {
+        let (new, backup) = (fixture.path("new"), fixture.path(backup));
+        run(&mut hsmd(&["cluster", "init", utf8(&new), "--from-backup", utf8(&backup)]), "")
+    };
+
+    let refusal = restore("data/rehearsed.backup").with_code(1).stderr;
+    assert!(refusal.contains("made in a rehearsal"), "{refusal}");
+    restore("data/clone.backup").with_code(0);
 }

@@ -14,7 +14,7 @@ use testutils::slot::unused_port;
 
 use crate::{ARCHIVED_NET, Fixture};
 
-const RELEASES: [&str; 3] = ["4069609-files", "cfe7037-files", "bdae4d9-files"];
+const RELEASES: [&str; 4] = ["4069609-files", "cfe7037-files", "bdae4d9-files", "e0f40e4-files"];
 
 /// The fields whose values may change: this project's own sentences, measurements, and the release's version.
 const VARYING: [&str; 13] = [

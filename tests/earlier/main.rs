@@ -29,7 +29,7 @@ use wire::pem_file::load_only;
 
 /// The releases, by commit. The formats of the first two are recognized by their content, and later ones by a version
 /// number.
-const RELEASES: [&str; 54] = [
+const RELEASES: [&str; 56] = [
     // 0.1.0, at successive commits
     "590d861",
     "2e34779",
@@ -105,6 +105,9 @@ const RELEASES: [&str; 54] = [
     // 2.1.0
     "bdae4d9",
     "bdae4d9-killed",
+    // 3.0.0
+    "e0f40e4",
+    "e0f40e4-killed",
 ];
 
 const USERS: [&str; 5] = ["1 CO admin", "2 AU app_user", "3 CO olivia", "4 CU alice", "5 CU bob"];
@@ -255,6 +258,11 @@ impl Fixture {
         if !self.path("data/certificate").exists() || !testutils::tools::is_installed("pkcs11-tool") {
             return;
         }
+        assert_eq!(self.certificate(directory, "kept"), fs::read(self.path("data/certificate")).ok());
+    }
+
+    /// Returns the stored certificate with this label, as `pkcs11-tool` reads it.
+    fn certificate(&self, directory: &str, label: &str) -> Option<Vec<u8>> {
         let server = json!({ "hostname": self.address, "port": 2225, "enable": true });
         let ca = utf8(&self.path(directory).join("customerCA.crt")).to_owned();
         let options = json!({ "enable_certificate_storage": true });
@@ -263,10 +271,10 @@ impl Fixture {
         fs::write(self.path("pkcs11.cfg"), config.to_string()).unwrap();
         let library = testutils::built::pkcs11_library();
         let mut tool = clean_command("pkcs11-tool");
-        tool.args(["--module", utf8(&library), "--read-object", "--type", "cert", "--label", "kept"]);
+        tool.args(["--module", utf8(&library), "--read-object", "--type", "cert", "--label", label]);
         tool.env("CLOUDHSM_CONFIG_FILENAME", self.path("pkcs11.cfg")).arg("--output-file");
-        run(tool.arg(self.path("read")), "").with_code(0);
-        assert_eq!(fs::read(self.path("read")).unwrap(), fs::read(self.path("data/certificate")).unwrap());
+        let is_found = run(tool.arg(self.path("read")), "").code == Some(0);
+        is_found.then(|| fs::read(self.path("read")).unwrap())
     }
 
     fn check_audit_log(&self) -> usize {
