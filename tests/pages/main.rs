@@ -66,7 +66,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:3.0.0",
+        "docker run --detach --name account --volume hsmd:/var/lib/hsmd --network host localhost/cloudhsm-mgmt-util:4.0.0",
         "packaging/try-image does this with podman",
     ),
     ("docker exec account hsmd wait /var/lib/hsmd/account", "packaging/try-image does this with podman"),
@@ -80,7 +80,7 @@ const NOT_RUN: &[(&str, &str)] = &[
         "packaging/try-image does this with podman",
     ),
     (
-        "    localhost/cloudhsm-mgmt-util:3.0.0 service --dir /var/lib/hsmd/account \\",
+        "    localhost/cloudhsm-mgmt-util:4.0.0 service --dir /var/lib/hsmd/account \\",
         "packaging/try-image does this with podman",
     ),
     (
