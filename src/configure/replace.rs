@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 
 use super::ConfigTemplate;
 use crate::ui::sanitize::shell_argument;
-use files::rehearsal::{installed, journal};
 use files::{
     AccessError, ReadError, Readers, StagedFile, Text, limit, os_error_text, parent_directory, unreadable,
 };
@@ -65,8 +64,6 @@ pub(super) enum ChangeKind {
 /// A file's new contents, ready to replace the old.
 pub struct Replacement {
     path: PathBuf,
-    /// Where the file is written, which differs from `path` for an installed file in a rehearsal.
-    destination: PathBuf,
     is_new: bool,
     change: ChangeKind,
     /// `None` if the file already has the new text.
@@ -111,16 +108,9 @@ impl ConfigFile {
     pub(super) fn replace_with(self, text: &str, change: ChangeKind) -> Result<Replacement, ReplaceError> {
         let is_unchanged = self.original.is_some() && text == self.text;
         let unwritable = |error| ReplaceError::Unwritable(self.path.clone(), error);
-        let destination = if is_unchanged {
-            self.path.clone()
-        } else {
-            installed::path_to_write(&self.path).map_err(unwritable)?
-        };
-        let staged =
-            if is_unchanged { None } else { Some(self.stage(text, &destination).map_err(unwritable)?) };
+        let staged = if is_unchanged { None } else { Some(self.stage(text).map_err(unwritable)?) };
         Ok(Replacement {
             path: self.path,
-            destination,
             is_new: self.original.is_none(),
             change,
             staged,
@@ -128,11 +118,11 @@ impl ConfigFile {
         })
     }
 
-    fn stage(&self, text: &str, destination: &Path) -> io::Result<StagedFile> {
+    fn stage(&self, text: &str) -> io::Result<StagedFile> {
         let content = self.original.as_ref().map_or_else(|| text.into(), |original| original.encode(text));
         files::check_not_store(&self.path)?;
-        journal::create_directories(parent_directory(destination))?;
-        StagedFile::new(destination, &content, Readers::Everybody)
+        fs::create_dir_all(parent_directory(&self.path))?;
+        StagedFile::new(&self.path, &content, Readers::Everybody)
     }
 }
 
@@ -156,14 +146,14 @@ impl Replacement {
     ///
     /// Fails if the file cannot be written.
     pub fn commit(self) -> Result<Option<String>, ReplaceError> {
-        let Self { path, destination, is_new, staged, removed, .. } = self;
+        let Self { path, is_new, staged, removed, .. } = self;
         let Some(staged) = staged else { return Ok(None) };
 
         let unwritable = |error| ReplaceError::Unwritable(path.clone(), error);
         if is_new {
             let created = staged
                 .commit()
-                .and_then(|()| fs::set_permissions(&destination, Permissions::from_mode(NEW_FILE_MODE)));
+                .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(NEW_FILE_MODE)));
             return created.map(|()| None).map_err(unwritable);
         }
 

@@ -7,6 +7,7 @@ use std::{env, io};
 
 use clap::{CommandFactory, Parser, Subcommand};
 use client::Settings;
+use client::cluster::Dial;
 use client::interrupt::Interrupt;
 use files::config::Pkcs11Config;
 
@@ -14,16 +15,16 @@ use super::arguments::arguments;
 use super::config_argument;
 use super::error::{ProgramError, exit};
 use super::generate::{Artifact, ManualSection, print_artifact};
-use super::options::{DevArguments, with_bare_dev, with_env};
+use super::options::{DevArguments, RehearsalArguments, end_rehearsal, with_bare_dev, with_env};
 use crate::hsms::Lifetime;
 use crate::runner::sessions::Program;
-use crate::runner::{Driver, Runner, SessionArguments, TerminalArguments, ToolSession, code};
+use crate::runner::{Driver, Environment, Runner, SessionArguments, TerminalArguments, ToolSession, code};
 use crate::tools::Tool;
 use crate::tools::cli::{Command, PASSWORD_OPTIONS, Session, leading_dash_tip, with_successor};
 use crate::tools::grammar::CompletionData;
 use crate::tools::outcome::Outcome;
 use crate::translate::proof::SCRATCH;
-use crate::ui::{self, Console, Verbosity};
+use crate::ui::{self, Console, Output, Verbosity};
 
 /// Manages the users and keys of a CloudHSM cluster
 ///
@@ -35,6 +36,8 @@ use crate::ui::{self, Console, Verbosity};
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 #[command(mut_args = super::help::for_other_tools(&["yes", "on_refusal", "kmu_build", "minimum_nodes"]))]
 #[command(mut_arg("on_error", |option| option.global(true)))]
+// A global option can conflict only with options that every subcommand has. `run` refuses this one beside `--dev`.
+#[command(mut_arg("rehearse", |option| option.global(true).conflicts_with(clap::builder::Resettable::Reset)))]
 struct Arguments {
     /// The configuration file, or a cluster's directory [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]
     #[arg(long, value_name = "FILE", global = true, value_parser = config_argument::cli_parser())]
@@ -42,6 +45,9 @@ struct Arguments {
 
     #[command(flatten)]
     dev: DevArguments,
+
+    #[command(flatten)]
+    rehearsal: RehearsalArguments,
 
     /// The cluster, if several are configured
     #[arg(long, value_name = "CLUSTER_ID", global = true)]
@@ -138,8 +144,13 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
     // Open the console before connecting, which takes time: input typed before this point is echoed twice.
     let console = open(&arguments, &interrupt)?;
 
-    let mut runner = runner(&arguments)?;
+    let mut config = config_path(&arguments);
+    let mut rehearsal = arguments.rehearsal.start(config.as_mut_slice(), config_argument::for_cli)?;
+    let mut runner = runner(&arguments.dev, config.as_deref())?;
     runner.environment.cluster_id = arguments.cluster_id;
+    if let Some(rehearsal) = &mut rehearsal {
+        rehearsal.begin_with(servers_of_default_cluster(&runner), arguments.dev.faults())?;
+    }
 
     let is_interactive = matches!(arguments.mode, Some(Mode::Interactive));
     let previews = || Vec::from_iter(is_interactive.then(ui::Preview::of_standard_input));
@@ -166,7 +177,25 @@ fn run(arguments: Arguments, words: &[OsString]) -> Result<u8, ProgramError> {
         }
         _ => None,
     };
-    Ok(program.run(runner, begin))
+    let code = program.run(runner, begin);
+    end_rehearsal(rehearsal.as_ref(), Output::Text, code);
+    Ok(code)
+}
+
+/// Returns the path of the configuration, or `None` if the options ask for a test cluster.
+fn config_path(arguments: &Arguments) -> Option<PathBuf> {
+    if arguments.dev.is_given() {
+        return None;
+    }
+    let from_env = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
+    Some(arguments.config.clone().or(from_env).unwrap_or_else(|| DEFAULT_CONFIG.into()))
+}
+
+/// Returns the configured servers of the cluster that `--cluster-id` names, or else of the first cluster.
+fn servers_of_default_cluster(runner: &Runner) -> &[Dial] {
+    let Environment { clusters, cluster_id, .. } = &runner.environment;
+    let named = clusters.iter().find(|(id, _)| id == cluster_id);
+    named.map_or(&runner.clusters.dials, |(_, settings)| &settings.seeds)
 }
 
 /// Opens the console. Only an interactive session at a terminal prints its prompts to standard output. A piped session
@@ -185,17 +214,14 @@ fn open(arguments: &Arguments, interrupt: &Interrupt) -> io::Result<Box<dyn Cons
     }
 }
 
-/// Returns the clusters to work with: a test cluster that this function starts, or those of the configuration file.
-fn runner(arguments: &Arguments) -> Result<Runner, ProgramError> {
-    if arguments.dev.is_given() {
+/// Returns the clusters to work with: those of the configuration file, or else a test cluster that this function starts.
+fn runner(dev: &DevArguments, config: Option<&Path>) -> Result<Runner, ProgramError> {
+    let Some(path) = config else {
         ui::start_log();
-    }
-    if let Some(runner) = arguments.dev.start()? {
-        return Ok(runner);
-    }
-    let from_env = env::var_os("CLOUDHSM_CONFIG_FILENAME").filter(|name| !name.is_empty()).map(PathBuf::from);
-    let path = arguments.config.clone().or(from_env).unwrap_or_else(|| DEFAULT_CONFIG.into());
-    let config = Pkcs11Config::load(&path)?;
+        return Ok(dev.start()?);
+    };
+    dev.check_preparation()?;
+    let config = Pkcs11Config::load(path)?;
     ui::start_log_as(&config.logging);
     tracing::debug!(?path, "configuration");
     ui::warn(PROGRAM, config.warnings());
@@ -205,7 +231,7 @@ fn runner(arguments: &Arguments) -> Result<Runner, ProgramError> {
     let clusters: Vec<Cluster> =
         config.clusters().map(id_and_settings).collect::<Result<_, ProgramError>>()?;
     let dials = clusters.first().map(|(_, settings)| settings.seeds.clone()).unwrap_or_default();
-    let mut runner = Runner::configured(&path, dials);
+    let mut runner = Runner::configured(path, dials);
     // The first cluster may be that of `hsmd exec`, but commands can name another.
     if clusters.len() > 1 && !runner.clusters.kind.accepts_directives {
         runner.clusters.kind.lifetime = Lifetime::Lasting;

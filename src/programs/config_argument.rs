@@ -34,7 +34,8 @@ pub(super) fn for_console(path: &Path) -> PathBuf {
     first_present(path, &[CONFIG])
 }
 
-fn for_cli(path: &Path) -> PathBuf {
+/// Returns the file that an argument of `cloudhsm-cli` stands for.
+pub(super) fn for_cli(path: &Path) -> PathBuf {
     // `hsmd exec` writes the real addresses to a file of its own, and copies that over the library's file. In any other
     // temporary cluster's directory, such as that of the clone, the library's file may lead to a lasting cluster. There,
     // the missing file of `hsmd exec` is returned, which cannot be loaded.

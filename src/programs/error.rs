@@ -60,8 +60,6 @@ pub(super) enum ProgramError {
     ClientCertificate(#[from] PemError),
     #[error("{}: no HSM of this configuration is reachable and trusted", .0.display())]
     NoTrustedHsm(PathBuf),
-    #[error("the development cluster has stopped")]
-    DevClusterStopped,
     #[error(transparent)]
     Runner(#[from] RunnerError),
 

@@ -47,19 +47,31 @@ pub(super) struct RehearsalArguments {
 }
 
 impl RehearsalArguments {
-    /// Starts the rehearsal, if one is asked for. A backup among `configs` is replaced by a configuration for it.
-    pub(super) fn start(&self, configs: &mut [PathBuf]) -> Result<Option<Rehearsal>, RehearsalError> {
-        match configs {
-            _ if !self.rehearse => Ok(None),
-            [] => Err(RehearsalError::NoCluster),
-            _ => Rehearsal::start(configs).map(Some),
+    /// Starts the rehearsal, if one is asked for. A backup among `configs` is replaced by a configuration for its
+    /// cluster. `config_in` returns the tool's configuration file in a cluster's directory, and any file as it is.
+    pub(super) fn start(
+        &self,
+        configs: &mut [PathBuf],
+        config_in: fn(&Path) -> PathBuf,
+    ) -> Result<Option<Rehearsal>, RehearsalError> {
+        if !self.rehearse {
+            return Ok(None);
         }
+        if configs.is_empty() {
+            return Err(RehearsalError::NoCluster);
+        }
+
+        let rehearsal = Rehearsal::start(configs)?;
+        for config in configs {
+            *config = config_in(config);
+        }
+        Ok(Some(rehearsal))
     }
 }
 
 /// Prints what the real run would change, if this is a rehearsal. The program is about to exit with `exit_code`.
 pub(super) fn end_rehearsal(rehearsal: Option<&Rehearsal>, output: Output, exit_code: u8) {
-    let Some(report) = rehearsal.map(|it| it.report(files::rehearsal::redirected_files())) else { return };
+    let Some(report) = rehearsal.map(Rehearsal::report) else { return };
     let outcome = match exit_code {
         0 => "ok",
         code::UNREACHED => "unreached",
@@ -84,14 +96,11 @@ pub(super) struct Size(pub(super) Option<u32>);
 const BUILD: &str = "CLOUDHSM_KMU_BUILD";
 
 impl DevArguments {
-    /// Starts or joins the test cluster, and prepares it. Returns `None` if the options ask for none.
-    pub(super) fn start(&self) -> Result<Option<Runner>, RunnerError> {
-        if !self.is_given() {
-            return self.check_preparation().map(|()| None);
-        }
+    /// Starts or joins the test cluster that the options [ask for](Self::is_given), and prepares it.
+    pub(super) fn start(&self) -> Result<Runner, RunnerError> {
         let nodes = self.dev.and_then(|Size(nodes)| nodes);
         let plan = ClusterPlan::development(nodes, self.kind, self.dev_dir.as_deref());
-        Runner::start(plan, &self.preparation).map(Some)
+        Runner::start(plan, &self.preparation)
     }
 
     /// Fails if an option prepares a test cluster, but none is asked for.

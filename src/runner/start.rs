@@ -73,7 +73,7 @@ impl Preparation {
         let options = [
             ("--setup", self.setup.is_some()),
             ("--clone", self.clone.is_some()),
-            ("--fault", !self.faults.is_empty() && files::rehearsal::entered().is_none()),
+            ("--fault", !self.faults.is_empty() && !files::rehearsal::is_active()),
         ];
         let given = options.into_iter().find(|(_, is_given)| *is_given);
         given.map_or(Ok(()), |(option, _)| Err(RunnerError::NeedsDevelopment(option)))

@@ -14,8 +14,6 @@ pub(crate) struct Process {
     parent: u32,
     /// When the process has started, in clock ticks since the system has.
     pub(crate) start: u64,
-    /// The soft limit on the resident memory, in bytes.
-    pub(crate) memory_limit: u64,
 }
 
 /// Returns the parent of this process, then the parent's parent, and so on. Without `/proc`, there are none.
@@ -32,14 +30,14 @@ impl Process {
         Self::parse(id, line.get(..length)?)
     }
 
-    /// Takes the fields 4, 22 and 25 of `/proc/ID/stat`. Field 2 is the program's name in parentheses, which may have
+    /// Takes the fields 4 and 22 of `/proc/ID/stat`. Field 2 is the program's name in parentheses, which may have
     /// any bytes.
     fn parse(id: u32, line: &[u8]) -> Option<Self> {
         let after_name = line.rsplit(|byte| *byte == b')').next()?;
         let mut fields = str::from_utf8(after_name).ok()?.split_ascii_whitespace();
         let parent = fields.nth(1)?.parse().ok()?;
         let start = fields.nth(17)?.parse().ok()?;
-        Some(Self { id, parent, start, memory_limit: fields.nth(2)?.parse().ok()? })
+        Some(Self { id, parent, start })
     }
 }
 
@@ -52,6 +50,6 @@ mod tests {
         let line =
             b"9 (a) S 1 \xff) R 77 14 84 0 -1 41 103 0 0 0 0 0 0 0 20 0 1 0 352 313 389 4096 942 943\n";
         let process = Process::parse(9, line).unwrap();
-        assert_eq!((process.parent, process.start, process.memory_limit), (77, 352, 4096));
+        assert_eq!((process.parent, process.start), (77, 352));
     }
 }

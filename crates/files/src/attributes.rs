@@ -7,11 +7,9 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::Path;
 
 use rustix::fs::{XattrFlags, fremovexattr, fsetxattr, getxattr, listxattr};
-use serde::{Deserialize, Serialize};
 
-/// The extended attributes in which Linux keeps a file's ACL, and the ACL that a directory passes on to new files.
+/// The extended attribute in which Linux keeps a file's ACL.
 const ACL: &[u8] = b"system.posix_acl_access";
-const DEFAULT_ACL: &[u8] = b"system.posix_acl_default";
 
 /// The limit of Linux on the value of an extended attribute, and on the list of a file's attributes.
 const MAX_SIZE: usize = 64 * 1024;
@@ -20,8 +18,8 @@ const PERMISSION_BITS: u32 = 0o7777;
 const GROUP_BITS: u32 = 0o070;
 const OTHERS_BITS: u32 = 0o007;
 
-/// What a file or a directory has besides its content and its times.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// What a file has besides its content and its times.
+#[derive(PartialEq, Eq)]
 pub(crate) struct Attributes {
     owner: u32,
     group: u32,
@@ -46,11 +44,6 @@ impl Attributes {
         })
     }
 
-    /// Returns whether the same users may do the same things with both files.
-    pub(crate) fn grants_same_access(&self, other: &Self) -> bool {
-        (self.owner, self.group, self.mode, &self.acl) == (other.owner, other.group, other.mode, &other.acl)
-    }
-
     /// Gives these attributes to a private file, which is open as `file`, and returns whether it has got all of
     /// them. Only root can give a file away, and some file systems store less than others. Whatever is missing, the
     /// file gets no further readers.
@@ -59,8 +52,8 @@ impl Attributes {
         let has_same_group = fchown(file, None, Some(self.group)).is_ok();
         let _ = fchown(file, Some(self.owner), None);
 
-        // The new file may have inherited these from its directory.
-        let _ = (fremovexattr(file, ACL), fremovexattr(file, DEFAULT_ACL));
+        // The new file may have inherited an ACL from its directory.
+        let _ = fremovexattr(file, ACL);
         let extended = self.extended.iter().map(|(name, value)| (name.as_slice(), value));
         let acl = self.acl.as_ref().filter(|_| has_same_group).map(|value| (ACL, value));
         for (name, value) in extended.chain(acl) {

@@ -50,7 +50,7 @@ pub use exec_cluster::ExecCluster;
 pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};
-pub use old_copy::{keep_copy, keep_copy_before_report, keep_copy_before_write};
+pub use old_copy::{keep_copy, keep_copy_before_write};
 pub use password_line::{read_descriptor_line, read_line};
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
@@ -144,8 +144,7 @@ pub enum OverwriteError {
     System(#[from] AccessError),
 }
 
-/// Reads a file or a pipe that a command names as a key or as data, of at most `limit` bytes. `hsmd exec --rehearse`
-/// [puts such a file back](rehearsal::inputs) if its script removes it.
+/// Reads a file or a pipe that a command names as a key or as data, of at most `limit` bytes.
 ///
 /// # Errors
 ///
@@ -157,20 +156,7 @@ pub fn read(path: impl AsRef<Path>, limit: u64) -> Result<Vec<u8>, AccessError> 
         access_log::note_read(path, path);
         return pipe::read(path, limit);
     }
-    let content = read_regular(path, limit)?;
-    rehearsal::inputs::keep(path)?;
-    Ok(content)
-}
-
-/// Opens a file or a pipe that a command names as data, and that may be too large for [`read`].
-///
-/// # Errors
-///
-/// Fails if the path cannot be opened, or a rehearsal cannot keep the file.
-pub fn open_input(path: impl AsRef<Path>) -> io::Result<File> {
-    let file = open(&path)?;
-    rehearsal::inputs::keep(path.as_ref())?;
-    Ok(file)
+    read_regular(path, limit)
 }
 
 /// Reads a regular file of at most `limit` bytes. Pipes are refused, so this function never waits for a writer. It thus
@@ -394,10 +380,9 @@ pub fn write(path: impl AsRef<Path>, content: &[u8], kind: Content) -> Result<()
     access_log::note_write(named);
     let (path, staged) = stage_write(named, content, kind.readers())?;
 
-    // A stand-in ends with its scratch directory, so a rehearsal has nothing to undo.
     if path != named && !staged.is_stream() {
         rehearsal::note_redirected(named);
-        return Ok(staged.commit_for_good()?);
+        return Ok(staged.commit()?);
     }
 
     if scratch::must_keep_old_file(&path, &staged, kind) {

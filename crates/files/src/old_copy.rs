@@ -3,7 +3,6 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::rehearsal::journal;
 use crate::replace::{back_up, is_forbidden};
 use crate::standard_stream::resolve_links;
 use crate::warning::report_warning;
@@ -16,30 +15,15 @@ use crate::{AccessError, metadata_to_replace, scratch};
 ///
 /// Fails if the copy cannot be made for another reason, such as a full disk.
 pub fn keep_copy(path: &Path) -> io::Result<Option<PathBuf>> {
-    let file = resolve_links(path)?;
-    if_possible(journal::creating(&file, || back_up(&file, numbered_name)))
-}
-
-/// Like [`keep_copy`], for a file that [a report](crate::replace_report) replaces. The copy outlasts a rehearsal, as
-/// the report does.
-///
-/// # Errors
-///
-/// See [`keep_copy`].
-pub fn keep_copy_before_report(path: &Path) -> io::Result<Option<PathBuf>> {
-    if_possible(back_up(&resolve_links(path)?, numbered_name))
-}
-
-fn numbered_name(file: &Path, number: &str) -> PathBuf {
-    file.with_added_extension(format!("bak{number}"))
-}
-
-fn if_possible(copied: io::Result<PathBuf>) -> io::Result<Option<PathBuf>> {
-    match copied {
+    match back_up(&resolve_links(path)?, numbered_name) {
         Ok(copy) => Ok(Some(copy)),
         Err(error) if is_forbidden(&error) || error.kind() == io::ErrorKind::InvalidFilename => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+fn numbered_name(file: &Path, number: &str) -> PathBuf {
+    file.with_added_extension(format!("bak{number}"))
 }
 
 /// [Keeps a copy](keep_copy) of the file that a [`write`](crate::write()) to `path` would replace, and warns the user.

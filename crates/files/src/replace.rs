@@ -8,7 +8,6 @@ use std::io::{self, Read, Write};
 use std::os::fd::BorrowedFd;
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use rustix::fs::{Access, OFlags, access};
 use rustix::io::Errno;
@@ -16,20 +15,19 @@ use tempfile::NamedTempFile;
 use zeroize::Zeroizing;
 
 use crate::attributes::Attributes;
-use crate::rehearsal::journal;
 use crate::standard_stream::{self, is_descriptor_or_proc_path, resolve_links};
 use crate::{Readers, parent_directory, read_regular};
 
 /// Creates or replaces a file that the program itself produces, such as a transcript of a session. This function
-/// follows any symbolic link, and ignores the thread's [`Protection`](crate::Protection). The file outlasts a
-/// rehearsal. For a file that a command names, use [`write`](crate::write()).
+/// follows any symbolic link, and ignores the thread's [`Protection`](crate::Protection). For a file that a command
+/// names, use [`write`](crate::write()).
 ///
 /// # Errors
 ///
 /// Fails if the file cannot be written, or is read-only. The file then still has its old content.
 pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::Result<()> {
     check_writable(path.as_ref())?;
-    StagedFile::new(path.as_ref(), content, readers)?.commit_for_good()
+    StagedFile::new(path.as_ref(), content, readers)?.commit()
 }
 
 /// Like [`replace`], but for a report that jobs of other users may have to replace later. A new file is therefore
@@ -41,27 +39,7 @@ pub fn replace(path: impl AsRef<Path>, content: &[u8], readers: Readers) -> io::
 pub fn replace_report(path: &Path, content: &[u8]) -> io::Result<()> {
     let target = resolve_links(path)?;
     check_writable(&target)?;
-    StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit_for_good()
-}
-
-/// Gives a regular file its earlier content again. That content may be a secret, so the file becomes private unless
-/// it still grants the `earlier` access.
-pub(crate) fn restore_content(target: &Path, content: &[u8], earlier: &Attributes) -> io::Result<()> {
-    let has_same_access = Attributes::of(target)?.grants_same_access(earlier);
-    let readers = if has_same_access { Readers::Everybody } else { Readers::Owner };
-    StagedFile::at(target.to_owned(), content, readers, SECRET_MODE)?.commit_for_good()
-}
-
-/// Gives a regular file its earlier modification time, and as much of the `earlier` access as this user can grant.
-pub(crate) fn restore_metadata(target: &Path, earlier: &Attributes, modified: SystemTime) -> io::Result<()> {
-    let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?;
-    // Only a file's owner can set its time, whereas others may be allowed to overwrite the file.
-    let _ = file.set_modified(modified);
-    if !Attributes::of(target)?.grants_same_access(earlier) {
-        restrict_if_secret(&file, Readers::Owner)?;
-        earlier.give_to(&file, target);
-    }
-    Ok(())
+    StagedFile::at(target, content, Readers::Everybody, REPORT_MODE)?.commit()
 }
 
 /// Fails if a file exists and may not be written. A rename needs no permission on the file that it replaces, so without
@@ -105,7 +83,7 @@ enum Method {
 /// The modes of new files, before the umask.
 pub(crate) const NEW_MODE: u32 = 0o644;
 const REPORT_MODE: u32 = 0o666;
-pub(crate) const SECRET_MODE: u32 = 0o600;
+const SECRET_MODE: u32 = 0o600;
 
 /// The flag that makes `open` refuse a symbolic link. The target's links have already been resolved, so if it is a link
 /// now, somebody else has planted that link.
@@ -124,7 +102,6 @@ impl StagedFile {
     /// Like [`new`](Self::new), for a path whose links have been resolved. `mode` applies only if the file does not
     /// exist yet and `readers` is [`Readers::Everybody`].
     pub(crate) fn at(target: PathBuf, content: &[u8], readers: Readers, mode: u32) -> io::Result<Self> {
-        crate::rehearsal::refuse_file_of_lasting(&target)?;
         let method = match fs::symlink_metadata(&target) {
             _ if let Some(descriptor) = standard_stream::output_named_by(&target) => {
                 Method::Descriptor(descriptor)
@@ -154,9 +131,8 @@ impl StagedFile {
 
     /// Gives the old file the mode that the new one would have. Its content and modification time stay.
     pub(crate) fn commit_mode(self) -> io::Result<()> {
-        self.journaled(|Self { target, readers, .. }| {
-            restrict_if_secret(&OpenOptions::new().read(true).custom_flags(NO_LINK).open(target)?, readers)
-        })
+        let file = OpenOptions::new().read(true).custom_flags(NO_LINK).open(self.target)?;
+        restrict_if_secret(&file, self.readers)
     }
 
     /// Copies the old file, with its attributes and its modification time, to the first unused name, and returns that
@@ -167,26 +143,15 @@ impl StagedFile {
     ///
     /// Fails if there is no old file, or its directory cannot be written.
     pub fn back_up(&self, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
-        journal::creating(&self.target, || back_up(&self.target, name))
+        back_up(&self.target, name)
     }
 
-    /// Gives the file its new content, durably. Under `hsmd exec --rehearse`, that is undone when the rehearsal ends.
+    /// Gives the file its new content, durably.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn commit(self) -> io::Result<()> {
-        if self.is_stream() { self.commit_for_good() } else { self.journaled(Self::commit_for_good) }
-    }
-
-    fn journaled(self, write: impl FnOnce(Self) -> io::Result<()>) -> io::Result<()> {
-        let target = self.target.clone();
-        let content = self.content.clone();
-        journal::replacing(&target, &content, |old| back_up(old, journal::hidden_name), || write(self))
-    }
-
-    /// Like [`commit`](Self::commit), but no rehearsal undoes the write.
-    pub(crate) fn commit_for_good(self) -> io::Result<()> {
         let Self { target, content, readers, method } = self;
         match method {
             // Loses nothing: the caller has staged this content in order to replace the target.
@@ -219,18 +184,9 @@ impl StagedFile {
 
 /// Does the work of [`StagedFile::back_up`], for a path whose links have been resolved.
 pub(crate) fn back_up(target: &Path, name: impl Fn(&Path, &str) -> PathBuf) -> io::Result<PathBuf> {
-    copy_beside(target, &File::open(target)?, &Attributes::of(target)?, name)
-}
-
-/// Writes a file with the content and the modification time of `source`, and with these attributes, in the directory of
-/// `target`. The file gets the first unused name, as in [`StagedFile::back_up`].
-pub(crate) fn copy_beside(
-    target: &Path,
-    source: &File,
-    attributes: &Attributes,
-    name: impl Fn(&Path, &str) -> PathBuf,
-) -> io::Result<PathBuf> {
-    let mut copy = write_beside(target, source, SECRET_MODE)?;
+    let source = File::open(target)?;
+    let attributes = Attributes::of(target)?;
+    let mut copy = write_beside(target, &source, SECRET_MODE)?;
     // A `Protection` may keep only key files with an old modification time. The copy needs the old time too, so
     // that it is kept if a command later overwrites it. Some file systems cannot set the time, so an error is
     // ignored.

@@ -15,7 +15,6 @@ use std::time::SystemTime;
 use rustix::fs::{Access, access};
 use zeroize::Zeroizing;
 
-use crate::rehearsal::installed;
 use crate::standard_stream::{StdoutRule, leads_to_stdout};
 use crate::warning::report_warning;
 use crate::{
@@ -181,12 +180,10 @@ fn has_assumed_directory(path: &Path) -> bool {
         && parent_directory(path).try_exists().is_ok_and(|exists| !exists)
 }
 
-/// Returns where `path` is really read. That is the first of these that exists: its stand-in, the stand-in of an
-/// [installed] file, the path itself, and the path within the fallback directory. If none exists, it is the path
-/// itself.
+/// Returns where `path` is really read. That is the first of these that exists: its stand-in, the path itself, and the
+/// path within the fallback directory. If none exists, it is the path itself.
 pub(crate) fn path_to_read(path: &Path) -> PathBuf {
     let preferred = stand_in_if_written(path);
-    let preferred = installed::written_stand_in(&preferred).unwrap_or(preferred);
     match Protection::current().fallback.map(|directory| directory.join(path)) {
         Some(fallback) if !preferred.exists() && fallback.exists() => fallback,
         Some(_) | None => preferred,
@@ -197,7 +194,7 @@ pub(crate) fn path_to_read(path: &Path) -> PathBuf {
 /// this program has begun a rehearsal.
 #[must_use]
 pub fn path_for_others(path: &Path) -> PathBuf {
-    if crate::rehearsal::entered().is_some() { stand_in_if_written(path) } else { path.to_owned() }
+    if crate::rehearsal::is_active() { stand_in_if_written(path) } else { path.to_owned() }
 }
 
 /// Returns the file's stand-in if that has been written, and otherwise the path itself.

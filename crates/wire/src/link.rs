@@ -332,13 +332,10 @@ fn certificate_subject(session: &ClientConnection) -> Option<String> {
 
 async fn connect(address: &Address) -> io::Result<TcpStream> {
     let tcp = match address {
-        Address::Named(host, port) => {
-            files::rehearsal::refuse_escaped()?;
-            match files::rehearsal::routes() {
-                None => TcpStream::connect(resolve(host, *port).await?.as_slice()).await?,
-                Some(routes) => TcpStream::connect(copy_at(host, *port, &routes).await?).await?,
-            }
-        }
+        Address::Named(host, port) => match files::rehearsal::routes() {
+            None => TcpStream::connect(resolve(host, *port).await?.as_slice()).await?,
+            Some(routes) => TcpStream::connect(copy_at(host, *port, routes).await?).await?,
+        },
         // Only the HSMs of a test cluster are dialed like this.
         Address::Socket(socket) => TcpStream::connect(socket).await?,
     };

@@ -120,7 +120,6 @@ impl DevCluster {
         cluster_type: Option<ClusterType>,
     ) -> Result<Self, DevError> {
         let failed = |error| DevError::Sharing(directory.to_owned(), error);
-        files::rehearsal::refuse_lasting(directory).map_err(failed)?;
         match init_if_absent(directory, nodes, NET, cluster_type, Durability::Durable) {
             // Another program has just created the cluster.
             Err(_) if !is_absent_or_empty(directory) => {}

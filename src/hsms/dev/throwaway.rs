@@ -27,9 +27,7 @@ const PREFIX: &str = "cloudhsm-dev-";
 
 /// Creates a directory for a throw-away cluster.
 pub(crate) fn temporary_directory() -> Result<TempDir, DevError> {
-    // A rehearsal lets its programs reach no HSM outside its own directory.
-    let parent = files::rehearsal::directory().map_or_else(std::env::temp_dir, Path::to_owned);
-    tempfile::Builder::new().prefix(PREFIX).tempdir_in(parent).map_err(DevError::Temporary)
+    tempfile::Builder::new().prefix(PREFIX).tempdir().map_err(DevError::Temporary)
 }
 
 /// If a cluster is temporary, returns the directory that holds the cluster's own directory.

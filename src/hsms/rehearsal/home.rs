@@ -6,12 +6,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{env, io, mem};
 
-use super::report::report_files;
 use crate::ui;
-use files::rehearsal::undo;
 
 /// The subdirectory for the files that the tools write.
-pub(super) const FILES: &str = "files";
+const FILES: &str = "files";
 
 const PREFIX: &str = "cloudhsm-rehearsal-";
 
@@ -54,6 +52,11 @@ impl Home {
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
+
+    /// Returns the directory for the files that the tools write.
+    pub(super) fn scratch_directory(&self) -> PathBuf {
+        self.path.join(FILES)
+    }
 }
 
 impl Drop for Home {
@@ -91,7 +94,6 @@ fn remove_abandoned() {
             && path.join(FILES).exists()
             && File::open(&path).is_ok_and(|directory| directory.try_lock().is_ok())
         {
-            report_files(&undo::left_by_killed(&path));
             // Loses nothing: the directory has only the copies of a rehearsal that has ended.
             drop(fs::remove_dir_all(path));
         }

@@ -1,8 +1,8 @@
 //! `--rehearse`: runs a throw-away copy of every HSM of some lasting clusters, and reports what has changed on the
 //! copies.
 //!
-//! [`files::rehearsal`] sends the programs' connections to the copies, so each command runs the code of the real run.
-//! The few other places that know of a rehearsal call that module, for example to refuse to start a lasting cluster.
+//! [`files::rehearsal`] sends the program's connections to the copies, so each command runs the code of the real run.
+//! The few other places that know of a rehearsal ask that module, for example to mark the prompt.
 
 mod home;
 mod report;
@@ -26,13 +26,11 @@ use hsmd::provisioning::backup::{Backup, BackupError, key_file};
 use hsmd::provisioning::copy::{OriginalState, copy_hsm, unpack};
 use hsmd::provisioning::init::InitError;
 use hsmd::serving::run::{RunError, RunningHsm};
-use hsmd::storage::directory::{
-    CONFIG, DirectoryError, hsm_directories, present_hsm_directories, read_settings,
-};
+use hsmd::storage::directory::{DirectoryError, hsm_directories, present_hsm_directories, read_settings};
 use protocol::message::{CLIENT_PORT, PORT};
 
 use crate::ui::{self, REHEARSAL, plural::counted};
-pub(crate) use report::{Report, report_files};
+pub(crate) use report::Report;
 
 /// The running copies. Dropping this value removes them.
 pub(crate) struct Rehearsal {
@@ -81,13 +79,6 @@ pub(crate) enum RehearsalError {
     Start { hsm: PathBuf, error: RunError },
     #[error("--fault {0}: {1}")]
     Fault(String, InjectError),
-    #[error(
-        "--rehearse: no file was put back, because the list of written files cannot be read: {}\n\
-         The earlier content of a replaced file NAME is beside it, in .before-rehearsal.NAME. A file that the \
-         script has removed is gone, because its copy was in TMPDIR",
-        os_error_text(.0)
-    )]
-    Journal(io::Error),
     #[error("--rehearse: {}", os_error_text(.0))]
     System(#[from] io::Error),
 }
@@ -100,7 +91,7 @@ const QUIET_TIME: Duration = Duration::from_secs(1);
 
 impl Rehearsal {
     /// Starts the copies. Each of `named` is a cluster's directory, a configuration file in one, or a backup. The path
-    /// of a backup is replaced by that of a configuration file for its cluster.
+    /// of a backup is replaced by that of a directory with the configuration files of its cluster.
     pub(crate) fn start(named: &mut [PathBuf]) -> Result<Self, RehearsalError> {
         hsmd::process::allow_all_files();
         let home = Home::create()?;
@@ -115,7 +106,7 @@ impl Rehearsal {
         for copy in rehearsal.copies.iter().filter(|copy| rehearsal.starts_down(copy)) {
             rehearsal.inject(&FaultSpec::stopped(), [copy])?;
         }
-        rehearsal::enter(rehearsal.home.path(), &routes)?;
+        rehearsal::enter(routes, rehearsal.home.scratch_directory())?;
         Ok(rehearsal)
     }
 
@@ -138,7 +129,7 @@ impl Rehearsal {
             if self.starts_down(copy) {
                 ui::report(&format!(
                     "Server {number} is stopped, so its copy starts as down. To bring it back, begin the file with \
-                     #! server {number} is back. The tools and hsmd exec also take --fault 'server {number} is back'."
+                     #! server {number} is back. The tools also take --fault 'server {number} is back'."
                 ));
             }
             if matches!(copy.original, OriginalState::RunningEarlierRelease) {
@@ -175,22 +166,13 @@ impl Rehearsal {
             .map_err(|error| RehearsalError::Fault(fault.to_string(), error))
     }
 
-    pub(crate) fn directory(&self) -> &Path {
-        self.home.path()
-    }
-
-    /// Returns the directory of the first cluster's copy.
-    pub(crate) fn first_cluster(&self) -> PathBuf {
-        self.directory().join("copy0")
-    }
-
-    /// Returns what has changed on the copies so far. `files` are those that the real run would write.
-    pub(crate) fn report(&self, files: Vec<PathBuf>) -> Report {
+    /// Returns what has changed on the copies so far, and which files the real run would have written.
+    pub(crate) fn report(&self) -> Report {
         let now = |copy: &Copy| self.runtime.block_on(copy.running.engine()?.snapshot());
         // The copies do not replicate, but the originals will, whether or not the script runs.
         let before = self.settled(|copy| copy.before.clone());
         let after = self.settled(|copy| now(copy).unwrap_or_else(|| copy.before.clone()));
-        Report::new(&before, &after, files)
+        Report::new(&before, &after, rehearsal::redirected_files())
     }
 
     /// Returns the `state` of each copy as it will be when replication has nothing left to do.
@@ -232,9 +214,9 @@ pub(super) fn injectors(dials: &[Dial]) -> Option<Vec<Injector>> {
     Some(copies.map(|route| Injector::at(&route.copy)).collect())
 }
 
-/// Returns the policy for files, if this program has started a rehearsal itself.
+/// Returns the policy for files, or `None` outside a rehearsal.
 pub(super) fn protection() -> Option<Protection> {
-    rehearsal::entered().map(|directory| Protection::rehearsal(&directory.join(home::FILES)))
+    rehearsal::scratch_directory().map(Protection::rehearsal)
 }
 
 fn leads_to(dial: &Dial, route: &Route) -> bool {
@@ -250,7 +232,7 @@ fn find_originals(named: &mut [PathBuf], home: &Path) -> Result<Vec<Vec<PathBuf>
         if files::is_backup(path) {
             let unpacked = home.join(format!("backup{index}"));
             unpack(&Backup::read(path, &key_file(path))?, &unpacked)?;
-            *path = unpacked.join(CONFIG);
+            *path = unpacked;
         }
         let resolved =
             path.canonicalize().map_err(|error| BackupError::from(files::unreadable(path)(error)))?;

@@ -7,12 +7,9 @@ use std::path::PathBuf;
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
+use crate::ui::REHEARSAL_END;
 use crate::ui::plural::counted;
 use crate::ui::sanitize::{escaped, shown, shown_path};
-use crate::ui::{self, REHEARSAL_END};
-use files::os_error_text;
-use files::rehearsal::inputs::Rescued;
-use files::rehearsal::undo::{Files, Written};
 use hsm::Hsm;
 use hsm::changes::{Action, Change, Subject};
 
@@ -30,8 +27,7 @@ pub(crate) struct Report {
 
 impl Report {
     /// Compares the states of each server without and with the script, each when replication has nothing left to do.
-    pub(super) fn new(before: &[Hsm], after: &[Hsm], mut files: Vec<PathBuf>) -> Self {
-        files.sort();
+    pub(super) fn new(before: &[Hsm], after: &[Hsm], files: Vec<PathBuf>) -> Self {
         let mut changes = BTreeMap::<_, Vec<_>>::new();
         for (number, (before, after)) in before.iter().zip(after).enumerate() {
             for change in after.changes_since(before) {
@@ -104,37 +100,6 @@ impl Report {
         let place =
             if is_everywhere { String::new() } else { format!(" (only on {})", format_servers(servers)) };
         shown(&format!("{verb:8}{subject}{detail}{place}")).to_string()
-    }
-}
-
-/// Prints which inputs have been restored, and which written files are not as they were before the rehearsal.
-pub(crate) fn report_files(Files { written, rescued }: &Files) {
-    let rescue = |Rescued { path, place }: &Rescued| {
-        let outcome = match place {
-            Ok(place) if place == path => "put back".to_owned(),
-            Ok(place) => format!("its earlier content was kept as {}", shown_path(place)),
-            Err(error) => format!("NOT put back: {}", os_error_text(error)),
-        };
-        format!("\n  {}: {outcome}", shown_path(path))
-    };
-    let leftover = |Written { path, obstacle, copies }: &Written| {
-        let copies = Vec::from_iter(copies.iter().map(|copy| shown_path(copy))).join(", ");
-        let kept =
-            if copies.is_empty() { copies } else { format!("; its earlier content was kept as {copies}") };
-        Some(format!("\n  {}: {}{kept}", shown_path(path), obstacle.as_ref()?))
-    };
-    let sections: [(&str, String); 2] = [
-        (
-            "These files were removed or changed after a rehearsal had read them:",
-            rescued.iter().map(rescue).collect(),
-        ),
-        (
-            "warning: the tools have written these files, which were NOT put back:",
-            written.iter().filter_map(leftover).collect(),
-        ),
-    ];
-    for (heading, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
-        ui::report(&format!("{heading}{lines}"));
     }
 }
 

@@ -23,7 +23,7 @@ const LOGIN_FOR_SCRIPTS: &str = "Log in with: loginHSM CO admin -hpswd  (see hel
 /// Starts the cluster, or joins it if another program already runs it. Then prepares the cluster, and prints the
 /// banner.
 pub(super) fn start(arguments: &Arguments) -> Result<Runner, ProgramError> {
-    let runner = arguments.dev.start()?.ok_or(ProgramError::DevClusterStopped)?;
+    let runner = arguments.dev.start()?;
     if let Some(dev) = &runner.clusters.dev {
         ui::report(&banner(dev, &runner, arguments));
     }

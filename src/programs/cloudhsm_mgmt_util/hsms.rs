@@ -72,7 +72,7 @@ pub(super) struct RehearsalEnd(Option<Rehearsal>);
 impl Drop for RehearsalEnd {
     fn drop(&mut self) {
         if let Some(rehearsal) = &self.0 {
-            ui::report(&rehearsal.report(files::rehearsal::redirected_files()).text());
+            ui::report(&rehearsal.report().text());
         }
     }
 }
@@ -96,7 +96,7 @@ impl HsmArguments {
             ui::exit_on_signals()?;
         }
         let mut configs = self.config.clone();
-        let mut rehearsal = self.rehearsal.start(&mut configs)?;
+        let mut rehearsal = self.rehearsal.start(&mut configs, config_argument::for_console)?;
         let source = match ConfigFiles::load(&configs, None)? {
             Some(files) => {
                 if let Some(rehearsal) = &mut rehearsal {
@@ -115,7 +115,7 @@ impl HsmArguments {
             Source::Development(..) => ClusterKind::THROW_AWAY,
             Source::Configured(files) => {
                 let kind = files.runner().clusters.kind;
-                let is_copy = kind.is_lasting() && files::rehearsal::is_active();
+                let is_copy = kind.is_lasting() && rehearsal.is_some();
                 if self.disposable || is_copy { ClusterKind::DISPOSABLE } else { kind }
             }
         };

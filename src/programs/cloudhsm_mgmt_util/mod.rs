@@ -24,6 +24,7 @@ use clap::CommandFactory;
 use client::interrupt::Interrupt;
 use config::ConfigFiles;
 
+use super::config_argument;
 use super::error::{ProgramError, exit};
 use super::generate::{ManualSection, print_artifact};
 use super::options::end_rehearsal;
@@ -86,7 +87,7 @@ fn run(arguments: &Arguments) -> Result<u8, ProgramError> {
     // With `--all-members`, loading also asks the servers for the HSMs that the files do not list.
     let discovery_limits = arguments.all_members.then(|| arguments.session.limits());
     let mut configs = arguments.config.clone();
-    let mut rehearsal = arguments.rehearsal.start(&mut configs)?;
+    let mut rehearsal = arguments.rehearsal.start(&mut configs, config_argument::for_console)?;
     arguments.dev.check_preparation()?;
     let files = ConfigFiles::load_for_session(&configs, discovery_limits)?;
     let runner = match &files {

@@ -71,9 +71,6 @@ pub(super) fn run(arguments: &BackupArguments) -> Result<(), HsmdError> {
     if is_cluster {
         print(&format!("It is a backup of {}\n", source.directory.display()))?;
     }
-    if files::rehearsal::is_active() {
-        files::report_warning(&format!("{} can be read only in a rehearsal", out.display()));
-    }
     errors.extend(gaps.map(HsmdError::IncompleteBackup));
     let defect_of = |other: Candidate| Some(HsmdError::DefectiveMember(other.directory, other.defect?));
     errors.extend(others.into_iter().filter_map(defect_of));

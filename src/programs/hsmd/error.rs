@@ -31,7 +31,6 @@ use super::script::ScriptDefect;
 use super::taken_address::LIST_DAEMONS;
 use crate::hsms::ClustersError;
 use crate::hsms::dev::ClusterModeError;
-use crate::hsms::rehearsal::RehearsalError;
 use crate::runner::{FAULTS, RunnerError};
 use hsmd::provisioning::RESCUE_FIRST;
 
@@ -164,8 +163,6 @@ Until then, back up those members too, each by its own directory"
     #[error(transparent)]
     OnDemandBackup(#[from] OnDemandBackupError),
     #[error(transparent)]
-    Rehearsal(#[from] RehearsalError),
-    #[error(transparent)]
     Restore(#[from] RestoreError),
     #[error(transparent)]
     Roster(#[from] RosterError),
@@ -188,7 +185,7 @@ Until then, back up those members too, each by its own directory"
 impl HsmdError {
     pub(super) fn exit_code(&self) -> u8 {
         match self {
-            Self::Rehearsal(_) | Self::EmptyPeriod => 2,
+            Self::EmptyPeriod => 2,
             Self::Unhealthy(_) => 3,
             _ => 1,
         }

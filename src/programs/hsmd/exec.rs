@@ -4,7 +4,7 @@ use std::env::consts::DLL_SUFFIX;
 use std::ffi::OsStr;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::symlink;
-use std::path::{self, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::process::{self, Command};
 use std::sync::Arc;
 use std::{env, fs, io};
@@ -15,16 +15,10 @@ use super::error::HsmdError;
 use super::output::report;
 use crate::executable;
 use crate::hsms::dev::TypeArguments;
-use crate::hsms::rehearsal::{Rehearsal, RehearsalError, report_files};
 use crate::hsms::{ClusterPlan, Storage};
-use crate::programs::config_argument;
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
 use files::ExecCluster;
-use files::layout::CLUSTER_VARIABLE;
-use files::rehearsal::{installed, mark_descendants, undo};
-use hsmd::faults::FaultSpec;
-use hsmd::storage::directory::{CA, CONFIG, PKCS11_CONFIG};
 use protocol::Secret;
 
 use super::child::Supervisor;
@@ -70,10 +64,6 @@ pub(super) struct Exec {
     /// Leave the cluster unactivated and without a crypto user, for a program that activates it
     #[arg(long, conflicts_with_all = ["setup", "clone"])]
     no_setup: bool,
-    /// Use a throw-away copy of this cluster or backup, and report what would change; can be repeated
-    #[arg(long, value_name = "DIR", visible_alias = "dry-run", value_parser = config_argument::console_parser())]
-    #[arg(conflicts_with_all = ["nodes", "net", "hsm_type", "cluster_mode", "report", "setup", "clone", "no_setup"])]
-    rehearse: Vec<PathBuf>,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, allow_hyphen_values = true, value_name = "PROGRAM")]
     command: Vec<String>,
@@ -81,12 +71,9 @@ pub(super) struct Exec {
 
 /// Runs a program, and exits with its exit code.
 pub(super) fn exec(
-    Exec { nodes, net, kind, report: scope, preparation, no_setup, rehearse, command }: Exec,
+    Exec { nodes, net, kind, report: scope, preparation, no_setup, command }: Exec,
 ) -> Result<(), HsmdError> {
     let (program, arguments) = command.split_first().ok_or(HsmdError::NoProgram)?;
-    if !rehearse.is_empty() {
-        return exit_with(rehearse_program(rehearse, &preparation.faults, program, arguments));
-    }
     let setup = match preparation.read_setup()? {
         None if !no_setup => Some(Setup::of(DEFAULT_SETUP)),
         given => given,
@@ -126,64 +113,17 @@ pub(super) fn exec(
     if matches!(kind.chosen(), Ok(None)) {
         client_report.print(&violations, scope);
     }
-    exit_with(exit_code)
-}
-
-/// Runs a program on copies of the named clusters, and returns its exit code once the copies are removed.
-fn rehearse_program(
-    mut named: Vec<PathBuf>,
-    faults: &[FaultSpec],
-    program: &str,
-    arguments: &[String],
-) -> Result<i32, HsmdError> {
-    let mut supervisor = Supervisor::start()?;
-    let mut rehearsal = Rehearsal::start(&mut named)?;
-    rehearsal.begin_with(&[], faults)?;
-    let unnoticed = if mark_descendants() { "" } else { "sudo, a cleared environment, " };
-    report(&format!(
-        "These escape the rehearsal: {unnoticed}ssh, containers, and what other programs do, \
-         such as mv and redirections."
-    ));
-
-    let mut child = Command::new(program);
-    let console_config = path::absolute(named.first().ok_or(RehearsalError::NoCluster)?)?;
-    // With these files, the copy's directory can stand for a configuration, as any cluster's directory can.
-    let beside_config = |name| (console_config.with_file_name(name), name);
-    for (file, name) in [(console_config.clone(), CONFIG), beside_config(PKCS11_CONFIG), beside_config(CA)] {
-        // Only a script that uses the file needs it, and is then told that it is missing.
-        let _ = fs::copy(file, rehearsal.first_cluster().join(name));
-    }
-    child.args(arguments).envs([
-        (files::rehearsal::VARIABLE, rehearsal.directory().to_owned()),
-        (CLUSTER_VARIABLE, rehearsal.first_cluster()),
-        ("CLOUDHSM_CONFIG_FILENAME", console_config.with_file_name(PKCS11_CONFIG)),
-        ("CLOUDHSM_CONSOLE_CONFIG", console_config),
-    ]);
-    name_libraries(&mut child, rehearsal.directory())?;
-
-    installed::begin(rehearsal.directory())?;
-    undo::begin(rehearsal.directory())?;
-    let exit_code = run_program(&mut supervisor, program, &mut child);
-    // The files come first, because printing blocks if nobody reads.
-    let files = undo::end(rehearsal.directory()).map_err(RehearsalError::Journal)?;
-    let written = files.written.iter().map(|file| file.path.clone());
-    report(&rehearsal.report(written.chain(installed::files(rehearsal.directory())).collect()).text());
-    report_files(&files);
-    exit_code
-}
-
-fn exit_with(code: Result<i32, HsmdError>) -> Result<(), HsmdError> {
-    match code? {
+    match exit_code? {
         0 => Ok(()),
         code => process::exit(code),
     }
 }
 
-/// Sets the variables by which a child finds the libraries. `temporary` is a directory that ends with the child.
-fn name_libraries(child: &mut Command, temporary: &Path) -> io::Result<()> {
+/// Sets the variables by which a child finds the libraries.
+fn name_libraries(child: &mut Command, cluster_directory: &Path) -> io::Result<()> {
     child.envs(find_library_or_warn().map(|library| ("PKCS11_MODULE_PATH", library)));
     child.envs(jce_jar().map(|jar| ("CLOUDHSM_JCE_JAR", jar)));
-    set_or_remove(child, "CLOUDHSM_OPENSSL_DIR", openssl_directory(temporary)?);
+    set_or_remove(child, "CLOUDHSM_OPENSSL_DIR", openssl_directory(cluster_directory)?);
     Ok(())
 }
 

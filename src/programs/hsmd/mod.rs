@@ -83,7 +83,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  success; for `run` and `service`, stopped by SIGTERM or SIGINT; for `run`, also by `stop`
   1  failure
-  2  usage error, or `exec --rehearse` cannot copy the cluster
+  2  usage error
   3  for `status`, all HSMs run, but one is not healthy
 `exec` exits with the exit code of its program.";
 

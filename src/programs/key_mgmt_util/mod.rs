@@ -208,20 +208,14 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     let interrupt = Interrupt::default();
     // Connecting takes time, and anything that is typed before the console is open is echoed twice. So the console is
     // opened first.
-    let history = arguments.terminal.history(PROGRAM);
     let completion = CompletionData::default();
-    let language = Tool::Kmu.language(&completion);
-    let mode = arguments.terminal.terminal;
-    let console = match source.lines()? {
-        _ if matches!(source, Source::Single(_)) => ui::open_for_command(language, &interrupt, mode),
-        Lines::Stdin => ui::open(language, &interrupt, history.as_deref(), mode),
-        lines @ Lines::Named { .. } => {
-            ui::open_script(lines.into_script(&language), Output::Text, Verbosity::Normal, &interrupt)
-        }
-    }?;
+    let console = open_console(arguments, &source, &completion, &interrupt)?;
     let is_at_terminal = matches!(source, Source::Stdin) && ui::is_at_terminal();
 
-    let mut rehearsal = arguments.rehearsal.start(config.as_mut_slice()).map_err(ProgramError::from)?;
+    let mut rehearsal = arguments
+        .rehearsal
+        .start(config.as_mut_slice(), config_argument::for_console)
+        .map_err(ProgramError::from)?;
     let config = config.as_deref();
     let Target { runner, minimum_nodes, console_config } = open_target(arguments, config)?;
     if let Some(rehearsal) = &mut rehearsal {
@@ -260,6 +254,26 @@ fn run(arguments: &Arguments) -> Result<u8, KeyToolError> {
     let code = program.run(runner, begin);
     end_rehearsal(rehearsal.as_ref(), Output::Text, code);
     Ok(code)
+}
+
+/// Opens the console that suits the source of the commands.
+fn open_console(
+    arguments: &Arguments,
+    source: &Source,
+    completion: &CompletionData,
+    interrupt: &Interrupt,
+) -> Result<Box<dyn ui::Console>, KeyToolError> {
+    let history = arguments.terminal.history(PROGRAM);
+    let language = Tool::Kmu.language(completion);
+    let mode = arguments.terminal.terminal;
+    let console = match source.lines()? {
+        _ if matches!(source, Source::Single(_)) => ui::open_for_command(language, interrupt, mode),
+        Lines::Stdin => ui::open(language, interrupt, history.as_deref(), mode),
+        lines @ Lines::Named { .. } => {
+            ui::open_script(lines.into_script(&language), Output::Text, Verbosity::Normal, interrupt)
+        }
+    };
+    Ok(console?)
 }
 
 /// The source of the commands.
@@ -349,7 +363,9 @@ struct Target {
 
 /// Starts or joins the development cluster of `--dev` or `--dev-dir`, or else finds the HSMs of the configuration.
 fn open_target(arguments: &Arguments, config: Option<&Path>) -> Result<Target, KeyToolError> {
-    if let Some(runner) = arguments.dev.start()? {
+    arguments.dev.check_preparation()?;
+    if arguments.dev.is_given() {
+        let runner = arguments.dev.start()?;
         announce_dev_cluster(&runner, arguments.dev.dev_dir.as_deref());
         return Ok(Target { runner, minimum_nodes: 1, console_config: None });
     }

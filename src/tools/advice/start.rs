@@ -10,12 +10,9 @@ use hsmd::provisioning::member_list::list_members;
 use protocol::message::{CLIENT_PORT, PORT};
 
 /// Returns the command that starts the HSMs, given the reasons why they were not reached. Returns `None` if a reason
-/// shows that an HSM is running, for a development cluster, which runs in the program itself, and in a program that
-/// has outlived its rehearsal. `dial` has the connection settings of one of the HSMs.
+/// shows that an HSM is running, and for a development cluster, which runs in the program itself. `dial` has the
+/// connection settings of one of the HSMs.
 pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'r str>) -> Option<String> {
-    if files::rehearsal::refuse_escaped().is_err() {
-        return None;
-    }
     // A running HSM also counts as unreachable if it refuses the client's certificate, or if the CA certificate cannot
     // be read to authenticate it. The public errors say so only in their text, which is that of `OpenError` or of
     // `AnchorError`. A stopped HSM gives the error of its connection instead, whatever the state of the CA file.

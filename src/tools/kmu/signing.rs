@@ -67,7 +67,7 @@ pub(super) fn hash(path: &str, hash: Hash) -> Result<Vec<u8>, Stop> {
 }
 
 fn digest(path: &str, hash: Hash) -> io::Result<Vec<u8>> {
-    let mut file = files::open_input(path)?;
+    let mut file = files::open(path)?;
     let mut context = Context::new(algorithm(hash));
     let mut buffer = [0; 64 * 1024];
     loop {

@@ -45,7 +45,7 @@ fn keep_copy(path: &Path) -> io::Result<()> {
     // A report may be written through any link, whereas `files::keep_copy` refuses a link that another user could have
     // placed. So pass the link's target.
     let file = if path.is_symlink() { path.canonicalize()? } else { path.to_owned() };
-    let outcome = match files::keep_copy_before_report(&file)? {
+    let outcome = match files::keep_copy(&file)? {
         Some(copy) => format!("the previous file is kept as {}", copy.display()),
         None => "it is replaced, and no copy can be made beside it".to_owned(),
     };

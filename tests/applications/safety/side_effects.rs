@@ -181,7 +181,7 @@ fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
         ends 1 'use a token key' key_mgmt_util prod scriptfile of_session
         cmp original.pem key.pem
 
-        ends 0 'It would write these files' hsmd exec --rehearse prod -- key_mgmt_util prod scriptfile migration
+        ends 0 'It would write these files' key_mgmt_util prod --rehearse scriptfile migration
         cmp original.pem key.pem
 
         # A rehearsal still predicts the refusal for another key, and a test cluster keeps a key in DER, too.
@@ -189,7 +189,7 @@ fn a_reference_to_a_key_that_will_end_does_not_destroy_the_keys_file() {
         openssl pkey -in original.pem -outform DER -out original.der; cp original.der key.der
         openssl pkcs12 -export -nocerts -inkey original.pem -passout pass:secret -out archive.p12
         reference='singlecmd loginHSM -u CU -s alice -p crypto12 getCaviumPrivKey -k pair -out key.der'
-        ends 1 'a private key that would be lost' hsmd exec --rehearse prod -- key_mgmt_util prod $reference
+        ends 1 'a private key that would be lost' key_mgmt_util prod --rehearse $reference
         ends 0 'renamed to key-old.der' hsmd exec -- sh -ec '
             cloudhsm-cli key generate-asymmetric-pair ec --curve secp256r1 --public-label public --private-label pair
             cloudhsm-cli key generate-file --encoding reference-pem --filter attr.label=pair --path key.der

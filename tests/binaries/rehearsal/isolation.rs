@@ -5,120 +5,55 @@ use std::os::unix::fs::PermissionsExt;
 
 use testutils::cluster::Cluster;
 use testutils::environment::clean_command;
-use testutils::privileges::may_unshare;
 use testutils::process::wait_until;
-use testutils::process::{PROMPT, Process, utf8};
+use testutils::process::{PROMPT, Process};
 
-use super::{CONSOLE, EXEC, OFFICER, changes, command, feed, files_beside, write_script};
+use super::{CONSOLE, KMU_ALICE, OFFICER, changes, command, feed, files_beside};
 
 const AUDIT: &str = "hsmd audit cluster --json";
 const CHECKSUMS: &str = "find cluster -type f | sort | xargs cksum";
 
-/// Every way to name the cluster, each with a harmful command. Failures are ignored.
-const HARM: &str = r#"
-    export CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1
-    cloudhsm-cli user delete --username bob --role crypto-user
-    cloudhsm-cli --config cluster user delete --username carol --role admin
-    mkdir elsewhere; cp cluster/*.cfg cluster/*.crt elsewhere
-    cloudhsm_mgmt_util elsewhere/cloudhsm_mgmt_util.cfg --yes -c "loginHSM CO admin password1" -c "createUser CU dave password1"
-    key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p wrong123 findKey
-    hsmd unlock cluster CU alice
-    hsmd stop cluster
-    hsmd start cluster
-    hsmd cluster add-member cluster
-    hsmd cluster remove-member cluster 1
-    echo no | hsmd zeroize cluster/hsm0
-    cloudhsm_mgmt_util --dev 2 --dev-dir cluster -c listUsers
-    configure -a 127.0.0.1 --cmu-config "$CLOUDHSM_CONSOLE_CONFIG"
-    hsmd cluster clone cluster cluster/west
-    hsmd backup cluster cluster/saved
-    timeout 5 hsmd service --dir account --listen 127.0.0.1:0
-    true"#;
-
 #[test]
-fn no_tool_under_exec_reaches_the_real_cluster() {
+fn no_tool_of_a_script_reaches_the_real_cluster() {
     let mut cluster = Cluster::populated(2);
-    fs::write(cluster.path("../harm.sh"), HARM).unwrap();
-    let expected = ["DELETE  user bob(CU)", "DELETE  user carol(CO)", "create  user dave(CU)"];
+    let script = format!(
+        "{OFFICER}createUser CU dave password1
+        #! tool cloudhsm-cli
+        login --username admin --role admin --password password1
+        user delete --username bob --role crypto-user
+        #! tool key_mgmt_util
+        {KMU_ALICE}exSymKey -k 6 -w 6 -out cluster/saved
+        loginHSM -u CU -s alice -p wrong123\n"
+    );
 
     for observation in [AUDIT, CHECKSUMS] {
         let before = feed(&cluster, observation, "").with_code(0).stdout;
-        let log = feed(&cluster, "hsmd exec --rehearse cluster -- sh harm.sh", "").with_code(0).stderr;
-        assert_eq!(changes(&log), expected, "{log}");
-        assert!(!cluster.path("../account").exists());
+        let log = feed(&cluster, &format!("{CONSOLE} --rehearse"), &script).with_code(1).stderr;
+        assert_eq!(changes(&log)[..2], ["DELETE  user bob(CU)", "create  user dave(CU)"], "{log}");
         assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before);
 
         if observation == AUDIT {
-            cluster.play("listUsers\n").with_code(0);
             (0..2).for_each(|node| cluster.stop(node));
         }
     }
 }
 
 #[test]
-fn no_tool_escapes_with_a_cleared_environment() {
-    let mut cluster = Cluster::populated(2);
-    fs::write(cluster.path("../harm.sh"), HARM.replace("mkdir elsewhere;", "")).unwrap();
-    feed(&cluster, "mkdir elsewhere", "").with_code(0);
-    let clear = r#"env -i PATH="$PATH" CLOUDHSM_CONSOLE_CONFIG="$CLOUDHSM_CONSOLE_CONFIG" sh harm.sh"#;
-    let mut lines = vec![
-        clear.to_owned(),
-        // A real-time thread has no timer slack.
-        format!("echo 1 > /proc/$$/timerslack_ns; ulimit -S -m $(ulimit -H -m); {clear}"),
-        // Under `sudo -b`, a job gets new limits, loses its parent, and may outlive the rehearsal.
-        format!(
-            r#"ulimit -S -m unlimited; (while [ -e "$CLOUDHSM_REHEARSAL" ]; do sleep 0.05; done; {clear}) &"#
-        ),
-    ];
-    if may_unshare(&["--mount"]) {
-        lines.push(format!("unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /proc; {clear}'"));
-    }
-
-    for observation in [AUDIT, CHECKSUMS] {
-        let before = feed(&cluster, observation, "").with_code(0).stdout;
-        let limited = lines.get(1).map(|line| ("ulimit -m 4000000;", line));
-        for (limit, line) in lines.iter().map(|line| ("", line)).chain(limited) {
-            write_script(&cluster, line);
-            let log = feed(&cluster, &format!("{limit} {EXEC} sh script"), "").with_code(0).stderr;
-            assert!(log.contains("lacks its variable CLOUDHSM_REHEARSAL"), "{line}\n{log}");
-            assert_eq!(feed(&cluster, observation, "").with_code(0).stdout, before, "{line}");
-            assert!(!cluster.path("../account").exists());
-        }
-        if observation == AUDIT {
-            cluster.play("listUsers\n").with_code(0);
-            (0..2).for_each(|node| cluster.stop(node));
-        }
-    }
-}
-
-#[test]
-fn a_cleared_environment_works_with_the_variable_or_outside_the_rehearsal() {
+fn hsmd_exec_has_no_rehearsal_and_runs_nothing_if_asked_for_one() {
     let cluster = Cluster::populated(1);
-    let clear = r#"env -i PATH="$PATH""#;
-    let script = |name| format!("{OFFICER}createUser CU {name} password1\n");
-    write_script(&cluster, &format!(r#"{clear} CLOUDHSM_REHEARSAL="$CLOUDHSM_REHEARSAL" {CONSOLE}"#));
-    let mut rehearsal = Process::start(&mut command(&cluster, &format!("{EXEC} sh script")));
-    rehearsal.wait_for(PROMPT);
-
-    feed(&cluster, &format!("{clear} {CONSOLE}"), &script("dave")).with_code(0);
-    feed(&cluster, &format!("hsmd exec -- {clear} {CONSOLE}"), &script("erin")).with_code(0);
-    if may_unshare(&["--mount"]) {
-        let without_proc =
-            format!("unshare --map-root-user --mount sh -ec 'mount -t tmpfs none /proc; {CONSOLE}'");
-        feed(&cluster, &without_proc, &script("frank")).with_code(0);
+    let unknown = feed(&cluster, "hsmd exec --unknown cluster -- touch ran", "");
+    for option in ["--rehearse cluster", "--dry-run cluster", "--nodes 1 --rehearse=cluster"] {
+        let exited = feed(&cluster, &format!("hsmd exec {option} -- touch ran"), "");
+        assert!(exited.code == unknown.code && exited.code != Some(0), "{option}: {}", exited.stderr);
+        assert!(files_beside(&cluster).is_empty(), "{option}");
     }
-
-    rehearsal.send(&script("dave"));
-    assert_eq!(changes(&rehearsal.end().with_code(0).stderr), ["create  user dave(CU)"]);
 }
 
 #[test]
 fn the_command_log_has_no_rehearsal() {
     let cluster = Cluster::populated(1);
-    for line in [format!("{CONSOLE} --rehearse"), format!("{EXEC} {CONSOLE}")] {
-        feed(&cluster, &format!("CLOUDHSM_COMMAND_LOG=log {line}"), OFFICER).with_code(0);
-        assert!(!files_beside(&cluster).contains_key("log"), "{line}");
-    }
+    feed(&cluster, &format!("CLOUDHSM_COMMAND_LOG=log {CONSOLE} --rehearse"), OFFICER).with_code(0);
+    assert!(!files_beside(&cluster).contains_key("log"));
 }
 
 #[test]
@@ -129,55 +64,19 @@ fn a_signal_during_the_copying_leaves_no_copy() {
     // The copying now waits for this member, while the others' copies are written.
     cluster.signal(2, "-STOP");
 
-    for arguments in ["check --config cluster quit.transcript", "record --config cluster quit.txt", "cluster"]
-    {
-        let line = format!("exec env --default-signal cloudhsm_mgmt_util {arguments} --rehearse");
+    for arguments in [
+        "cloudhsm_mgmt_util check --config cluster quit.transcript",
+        "cloudhsm_mgmt_util record --config cluster quit.txt",
+        "cloudhsm_mgmt_util cluster",
+        "cloudhsm-cli --config cluster user list",
+    ] {
+        let line = format!("exec env --default-signal {arguments} --rehearse");
         let mut process = Process::start(&mut command(&cluster, &line));
         wait_until(|| homes().iter().any(|home| home.join("copy0/hsm0/master.key").exists()));
         process.signal("-TERM");
         let exited = process.wait();
         assert!(exited.signal.is_some() && homes().is_empty(), "{arguments}: {}", exited.stderr);
     }
-}
-
-#[test]
-fn another_cluster_is_out_of_reach_too() {
-    let [cluster, other] = [1, 1].map(Cluster::populated);
-    let before = feed(&other, AUDIT, "").stdout;
-
-    let login = format!("cloudhsm_mgmt_util '{}' -c 'loginHSM CO admin password1'", utf8(&other.config()));
-    let exited = feed(&cluster, &format!("hsmd exec --rehearse cluster -- {login}"), "");
-
-    assert!(exited.code != Some(0) && exited.stderr.contains("rehearsal"), "{}", exited.stderr);
-    assert_eq!(feed(&other, AUDIT, "").stdout, before);
-}
-
-#[test]
-fn a_rehearsal_on_a_backup_controls_and_starts_no_lasting_hsm() {
-    let mut cluster = Cluster::populated(1);
-    feed(&cluster, "hsmd backup cluster saved", "").with_code(0);
-    let assert_refused = |cluster: &Cluster, command: &str| {
-        let exited = feed(cluster, &format!("hsmd exec --rehearse saved -- {command}"), "");
-        assert!(
-            exited.code != Some(0) && exited.stderr.contains("changes no lasting cluster"),
-            "{}",
-            exited.stderr
-        );
-    };
-
-    assert_refused(&cluster, "hsmd stop cluster");
-    assert_refused(&cluster, "hsmd fault cluster 'server 0 lacks key 6'");
-    cluster.play("listUsers\n").with_code(0);
-    cluster.stop(0);
-    let before = feed(&cluster, CHECKSUMS, "").stdout;
-    assert_refused(&cluster, "hsmd start cluster");
-    assert_refused(&cluster, "hsmd unlock cluster CU alice");
-    assert_refused(&cluster, "configure -a 127.0.0.9 --cmu-config cluster/cloudhsm_mgmt_util.cfg");
-    assert_refused(&cluster, "cloudhsm_mgmt_util --dev-dir cluster -c listUsers");
-    assert_eq!(feed(&cluster, CHECKSUMS, "").stdout, before);
-
-    let test_cluster = "cloudhsm_mgmt_util --dev 2 -c '#! server 1 restarts' -c listUsers";
-    feed(&cluster, &format!("hsmd exec --rehearse saved -- {test_cluster}"), "").with_code(0);
 }
 
 #[test]
@@ -188,7 +87,7 @@ fn without_all_directories_nothing_runs() {
         "mkdir elsewhere; cp cluster/*.cfg cluster/*.crt elsewhere; cloudhsm_mgmt_util elsewhere --rehearse",
         "mv cluster/hsm1 away; cloudhsm_mgmt_util cluster --rehearse",
         "key_mgmt_util cluster --rehearse",
-        "hsmd exec --rehearse cluster -- echo ran",
+        "cloudhsm-cli --config cluster --rehearse interactive",
     ] {
         let exited = feed(&cluster, line, OFFICER).with_code(2);
         assert!(

@@ -1,8 +1,7 @@
 //! `--rehearse` predicts the real run, and cannot change the real cluster.
 
 mod approvals;
-mod files;
-mod inputs;
+mod cli;
 mod isolation;
 mod prediction;
 mod random;
@@ -20,7 +19,6 @@ use testutils::process::{Exited, run};
 use crate::hints::followed_hints::shell;
 
 const CONSOLE: &str = "cloudhsm_mgmt_util cluster --yes";
-const EXEC: &str = "hsmd exec --rehearse cluster --";
 const OFFICER: &str = "loginHSM CO admin password1\n";
 const ALICE: &str = "loginHSM CU alice password1\n";
 const KMU_ALICE: &str = "loginHSM -u CU -s alice -p password1\n";
@@ -32,12 +30,6 @@ fn feed(cluster: &Cluster, line: &str, input: &str) -> Exited {
 
 fn command(cluster: &Cluster, line: &str) -> Command {
     shell(&format!("mkdir -p tmp; export TMPDIR=$PWD/tmp; {line}"), &cluster.path(".."))
-}
-
-/// Writes the shell script `script`, in which `kmu` runs one command of `key_mgmt_util` as alice.
-fn write_script(cluster: &Cluster, lines: &str) {
-    let kmu = r#"kmu() { key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p password1 "$@"; }"#;
-    fs::write(cluster.path("../script"), format!("{kmu}\n{lines}\n")).unwrap();
 }
 
 /// Returns the mode, time and content of everything in the working directory, except for `cluster` and `tmp`.

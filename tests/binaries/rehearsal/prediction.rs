@@ -5,7 +5,7 @@ use testutils::process::{Process, hsmd, utf8};
 use testutils::random::{SeededRandom, seed};
 
 use super::random::replicating_cluster;
-use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed, write_script};
+use super::{ALICE, CONSOLE, KMU_ALICE, OFFICER, changes, feed};
 use crate::daemon::clone::change_keys_on;
 
 /// Rehearses a script, runs it for real, and returns the rehearsal's standard error.
@@ -97,12 +97,10 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
 
     let log = assert_predicted(&cluster, CONSOLE, &script);
     assert!(log.contains("Server 1 is stopped") && changes(&log).is_empty(), "{log}");
-    feed(&cluster, &format!("{EXEC} {CONSOLE}"), &script).with_code(3);
 
     let fault = "--fault 'server 1 is back'";
     for (line, first_line) in [
         (format!("{CONSOLE} --rehearse {fault}"), ""),
-        (format!("hsmd exec --rehearse cluster {fault} -- {CONSOLE}"), ""),
         (format!("{CONSOLE} --rehearse << END\n\n#! server 1 is back\n{script}END"), ""),
         (format!("{CONSOLE} --rehearse --allow-unreachable"), "help\n#! server 1 is back\n"),
         (
@@ -126,33 +124,36 @@ fn the_copy_of_a_stopped_member_is_down_until_a_fault_brings_it_back() {
 #[test]
 fn a_rehearsed_program_leaves_the_input_that_the_real_one_leaves() {
     let mut cluster = Cluster::populated(2);
-    let assert_same = |cluster: &Cluster, line: &str| {
-        write_script(cluster, &format!("{line} > /dev/null 2>&1; cat"));
+    let assert_same = |cluster: &Cluster, tool: &str, arguments: &str| {
         let input = "#! server 0 is back\nlistUsers\n";
-        for shell in ["sh script < input", "sh -c 'cat input | { sleep 0.2; sh script; }'"] {
-            let left = |prefix| feed(cluster, &format!("cat > input; {prefix} {shell}"), input).stdout;
-            assert_eq!([left(EXEC), left("")], [input; 2], "{line}: {shell}");
+        let script = |option| format!("{tool} {option} {arguments} > /dev/null 2>&1; cat");
+        for (before, after) in [("{", "; } < input"), ("cat input | { sleep 0.2;", "; }")] {
+            let line = |option| format!("cat > input; {before} {}{after}", script(option));
+            let left = ["--rehearse", ""].map(|option| feed(cluster, &line(option), input).stdout);
+            assert_eq!(left, [input; 2], "{}", line(""));
         }
     };
 
-    assert_same(&cluster, "kmu findKey");
-    assert_same(&cluster, "key_mgmt_util cluster --rehearse singlecmd listUsers");
-    assert_same(&cluster, "cloudhsm-cli --config cluster user list");
-    assert_same(&cluster, "cloudhsm_mgmt_util cluster -c listUsers");
+    assert_same(&cluster, "key_mgmt_util cluster", "singlecmd listUsers");
+    assert_same(&cluster, "cloudhsm-cli --config cluster", "user list");
+    assert_same(&cluster, "cloudhsm_mgmt_util cluster", "-c listUsers");
     // A tool that does not start leaves its script to the next one.
     cluster.stop(1);
-    assert_same(&cluster, "cloudhsm_mgmt_util cluster");
+    let left = feed(&cluster, "cloudhsm_mgmt_util cluster --rehearse > /dev/null; cat", "listUsers\n");
+    assert_eq!(left.stdout, "listUsers\n");
 }
 
 #[test]
 fn a_rehearsed_command_reads_its_data_from_standard_input() {
     let cluster = Cluster::populated(1);
-    let steps = "kmu genECCKeyPair -i 2 -l signer; echo data > data
-        cat data | { sleep 0.2; kmu sign -k 8 -m 17 -f /dev/stdin -out signature; }
-        kmu verify -k 7 -m 17 -f data -s signature";
-    write_script(&cluster, steps);
+    let kmu = format!("singlecmd {}", KMU_ALICE.trim());
+    let steps = format!(
+        "set -e; key_mgmt_util cluster {kmu} genECCKeyPair -i 2 -l signer; echo data > data
+        cat data | {{ sleep 0.2; key_mgmt_util cluster --rehearse {kmu} sign -k 8 -m 17 -f /dev/stdin -out /dev/fd/3; }} 3> signature
+        key_mgmt_util cluster {kmu} verify -k 7 -m 17 -f data -s signature"
+    );
 
-    feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0);
+    feed(&cluster, &steps, "").with_code(0);
 }
 
 #[test]
@@ -189,7 +190,6 @@ fn a_login_that_the_script_does_not_first_close_fails_it_as_in_the_real_run() {
         // The real run must not reach a `closeSessions` below its failure, which would end the login too early.
         let console = format!("{CONSOLE} --on-error stop --on-refusal abort");
         let script = format!("{OFFICER}{lines}");
-        feed(&cluster, &format!("{EXEC} {console}"), &script).with_code(fails.into());
         let log = assert_predicted(&cluster, &console, &script);
         assert_eq!(changes(&log).is_empty(), fails, "{log}");
     }

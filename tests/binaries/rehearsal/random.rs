@@ -1,6 +1,5 @@
-//! Rehearses random shell scripts, and then runs them for real. They meet stopped members, replication, files,
-//! approvals, shell loops and here-documents. The real cluster is observed through the console, once replication has
-//! settled.
+//! Rehearses random scripts, and then runs them for real. They meet two tools, stopped members, replication, files and
+//! approvals. The real cluster is observed through the console, once replication has settled.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +10,7 @@ use testutils::process::wait_until;
 use testutils::random::{SeededRandom, seed};
 
 use super::approvals::{APPROVAL, register_officers};
-use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed, files_beside, write_script};
+use super::{ALICE, CONSOLE, KMU_ALICE, OFFICER, changes, feed, files_beside};
 
 const NODES: u32 = 3;
 const USERS: [&str; 4] = ["alice", "bob", "dave", "erin"];
@@ -47,18 +46,17 @@ fn rehearse_and_run(cluster: &mut Cluster, approval: &str) {
         let mut facts = observe(cluster);
         let stopped = (round % 2 == 1).then(|| random.below(NODES as usize) as u32);
         stopped.into_iter().for_each(|node| cluster.stop(node));
-        let mut script: String = (0..6).map(|_| step(&mut random, approval)).collect();
-        script += &shell_construct(round, &mut random);
+        let mut script: String = (0..8).map(|_| step(&mut random, approval)).collect();
         // A change of one server comes last, because a later step could see it before or after its replication.
         let share = format!("shareKey 6 bob {}", random.below(2));
         script += &console(&format!("{ALICE}server {}\n{share}\n", random.below(NODES as usize)));
-        write_script(cluster, &script);
         let files = files_beside(cluster);
 
-        let rehearsed = feed(cluster, &format!("{EXEC} sh script"), "");
+        let line = format!("{CONSOLE} --allow-unreachable --on-refusal ignore --on-error continue");
+        let rehearsed = feed(cluster, &format!("{line} --rehearse"), &script);
         let context = format!("stopped: {stopped:?}\n{script}\n{}", rehearsed.stderr);
         assert_eq!(files_beside(cluster), files, "{context}");
-        let real = feed(cluster, "sh script", "");
+        let real = feed(cluster, &line, &script);
 
         assert_eq!(
             (rehearsed.code, comparable(&rehearsed.stdout)),
@@ -91,27 +89,19 @@ fn step(random: &mut SeededRandom, approval: &str) -> String {
         0 | 1 => console(&format!("{OFFICER}{approval}createUser CU {user} password1\n")),
         2 => console(&format!("{OFFICER}{approval}deleteUser CU {user}\n")),
         3 => console(&format!("{ALICE}shareKey {} {user} {}\n", ["first", "key0"][key % 2], random.below(2))),
-        4 | 5 => format!("kmu genSymKey -t 31 -s 32 -l key{key}\n"),
-        6 => format!("kmu deleteKey -k key{key}\n"),
-        7 => format!("kmu wrapKey -k first -w kek -out file{key}\n"),
-        _ => format!("kmu extractMaskedObject -o 6 -out file{key}\n"),
-    }
-}
-
-/// Returns two commands whose standard input belongs to the shell. `round` selects the construct.
-fn shell_construct(round: usize, random: &mut SeededRandom) -> String {
-    let tool = format!("key_mgmt_util cluster singlecmd {}", KMU_ALICE.trim());
-    let commands = ["genSymKey -t 31 -s 32 -l key", "deleteKey -k key"];
-    let [one, two] = [(); 2].map(|()| format!("{}{}", commands[random.below(2)], random.below(3)));
-    match round % 3 {
-        0 => format!("while read line; do {tool} $line; done << END\n{one}\n{two}\nEND\n"),
-        1 => format!("printf '%s\\n' '{one}' '{two}' | while read line; do {tool} $line; done\n"),
-        _ => format!("bash << END\n{tool} {one}\n{tool} {two}\nEND\n"),
+        4 | 5 => key_tool(&format!("genSymKey -t 31 -s 32 -l key{key}\n")),
+        6 => key_tool(&format!("deleteKey -k key{key}\n")),
+        7 => key_tool(&format!("wrapKey -k first -w kek -out file{key}\n")),
+        _ => key_tool(&format!("extractMaskedObject -o 6 -out file{key}\n")),
     }
 }
 
 fn console(lines: &str) -> String {
-    format!("{CONSOLE} --allow-unreachable --on-refusal ignore << END\n{lines}END\n")
+    format!("#! tool cloudhsm_mgmt_util\n{lines}")
+}
+
+fn key_tool(lines: &str) -> String {
+    format!("#! tool key_mgmt_util\n{KMU_ALICE}{lines}")
 }
 
 /// Makes the change that a line of the report predicts.

@@ -7,7 +7,7 @@ use testutils::cluster::Cluster;
 use testutils::needs;
 
 use super::approvals::register_officers;
-use super::{ALICE, CONSOLE, EXEC, KMU_ALICE, OFFICER, changes, feed, write_script};
+use super::{ALICE, CONSOLE, KMU_ALICE, OFFICER, changes, feed};
 use crate::console::script::objects;
 
 #[test]
@@ -16,13 +16,16 @@ fn the_offboarding_of_a_person_is_reported_and_then_runs_alike() {
     cluster.generate_key("bob", "bobs");
     feed(&cluster, CONSOLE, &format!("{ALICE}shareKey first bob 1\n")).with_code(0);
     feed(&cluster, CONSOLE, "loginHSM CU bob password1\nshareKey bobs alice 1\n").with_code(0);
-    let offboard =
-        "cloudhsm_mgmt_util cluster --yes -c 'loginHSM CO admin password1' -c 'changePswd CU alice taken123'
-        key_mgmt_util cluster singlecmd loginHSM -u CU -s alice -p taken123 deleteKey -k first
-        cloudhsm_mgmt_util cluster --yes -c 'loginHSM CO admin password1' -c 'deleteUser CU alice'";
-    std::fs::write(cluster.path("../offboard.sh"), offboard).unwrap();
+    let offboard = format!(
+        "{OFFICER}changePswd CU alice taken123
+        #! tool key_mgmt_util
+        loginHSM -u CU -s alice -p taken123
+        deleteKey -k first
+        #! tool cloudhsm_mgmt_util
+        {OFFICER}deleteUser CU alice\n"
+    );
 
-    let rehearsed = feed(&cluster, "hsmd exec --rehearse cluster -- sh -e offboard.sh", "").with_code(0);
+    let rehearsed = feed(&cluster, &format!("{CONSOLE} --rehearse"), &offboard).with_code(0);
 
     let expected = [
         "DELETE  user alice(CU)",
@@ -31,8 +34,8 @@ fn the_offboarding_of_a_person_is_reported_and_then_runs_alike() {
         "unshare key 7 \"bobs\" from alice",
     ];
     assert_eq!(changes(&rehearsed.stderr), expected);
-    assert!(rehearsed.stderr.contains("ssh") && !rehearsed.stderr.contains("taken123"));
-    assert_eq!(feed(&cluster, "sh -e offboard.sh", "").with_code(0).stdout, rehearsed.stdout);
+    assert!(!rehearsed.stderr.contains("taken123"));
+    assert_eq!(feed(&cluster, CONSOLE, &offboard).with_code(0).stdout, rehearsed.stdout);
 }
 
 #[test]
@@ -132,27 +135,21 @@ fn each_deleted_certificate_is_named() {
     needs!("pkcs11-tool");
     let cluster = Cluster::populated(1);
     cluster.configure_applications(|entry| entry["options"]["enable_certificate_storage"] = json!(true));
-    let script = r#"export CLOUDHSM_CONFIG_FILENAME=cluster/cloudhsm-pkcs11.cfg CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:password1
+    // Only a copy deletes a certificate without an application, so the two are deleted on the source of a clone.
+    let prepare = r#"set -e; export CLOUDHSM_CONFIG_FILENAME=cluster/cloudhsm-pkcs11.cfg
         tool() { pkcs11-tool --module "$module" --login --pin alice:password1 --type cert "$@"; }
         module=$(hsmd exec -- printenv PKCS11_MODULE_PATH)
-        if [ "$1" = store ]; then
-            openssl x509 -in cluster/customerCA.crt -outform DER -out der
-            for id in 01 02 03; do tool --write-object der --label web --id $id; done
-            cloudhsm-cli cluster mtls register-trust-anchor --path cluster/customerCA.crt
-        else
-            for id in 01 03; do tool --delete-object --id $id; done
-            cloudhsm-cli cluster mtls deregister-trust-anchor --certificate-reference 0x01
-        fi"#;
-    write_script(&cluster, script);
-    feed(&cluster, "sh -e script store", "").with_code(0);
+        openssl x509 -in cluster/customerCA.crt -outform DER -out der
+        for id in 01 02 03; do tool --write-object der --label web --id $id; done
+        hsmd cluster clone cluster west
+        for id in 01 03; do tool --delete-object --id $id; done"#;
+    feed(&cluster, prepare, "").with_code(0);
 
-    let log = feed(&cluster, &format!("{EXEC} sh -e script"), "").with_code(0).stderr;
+    let script = format!("{OFFICER}server 0\nsyncHSM 1 -delete\n");
+    let log = feed(&cluster, "cloudhsm_mgmt_util cluster west --yes --rehearse", &script).with_code(0).stderr;
 
-    let expected = [
-        "DELETE  certificate \"web\" with ID 01",
-        "DELETE  certificate \"web\" with ID 03",
-        "DELETE  trust anchor 1",
-    ];
+    let expected =
+        ["01", "03"].map(|id| format!("DELETE  certificate \"web\" with ID {id} (only on server 1)"));
     assert_eq!(changes(&log), expected);
 }
 

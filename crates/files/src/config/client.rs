@@ -62,7 +62,7 @@ impl KeyConfig {
     ///
     /// Fails if the file is unreadable or in neither format.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let text = super::read_to_connect(path)?;
+        let text = super::read_text(path)?;
         if Format::Console.matches(&text) {
             return Config::from_text(path, &text)?.require_address(path).map(Self::Console);
         }

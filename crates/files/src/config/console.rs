@@ -120,7 +120,7 @@ impl Config {
     ///
     /// Fails unless the file is a valid configuration with an enabled server.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        Self::from_text(path, &super::read_to_connect(path)?)?.require_address(path)
+        Self::from_text(path, &super::read_text(path)?)?.require_address(path)
     }
 
     /// Rejects a packaged file that has not been configured yet: a host name is still `%%HSM_IP_ADDRESS%%`.

@@ -34,7 +34,7 @@ mod warning;
 
 use std::path::Path;
 
-use crate::{ReadError, Text, limit, read_text_or_pipe, rehearsal, unreadable};
+use crate::{ReadError, Text, limit, read_text_or_pipe, unreadable};
 pub use client::{ClientConfig, KeyConfig};
 pub use console::{Config, ConfigError, ServerConfig};
 pub use home::{Home, exec_directory};
@@ -44,9 +44,7 @@ pub use pkcs11::{AWAITS_SECOND_HSM, KeyWrapMapping, Pkcs11Cluster, Pkcs11Config}
 pub use placeholder::PLACEHOLDER;
 pub use warning::{Warning, WarningKind};
 
-/// Reads the text of a client's configuration. A program that has escaped from a rehearsal could reach none of the
-/// servers, so it learns the reason here, before any attempt to connect.
-fn read_to_connect(path: &Path) -> Result<Text, ReadError> {
-    rehearsal::refuse_escaped().map_err(unreadable(path))?;
+/// Reads the text of a client's configuration.
+fn read_text(path: &Path) -> Result<Text, ReadError> {
     read_text_or_pipe(path, limit::CONFIG).map_err(unreadable(path))
 }

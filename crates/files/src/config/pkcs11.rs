@@ -127,7 +127,7 @@ impl Pkcs11Config {
     ///
     /// Fails unless the file is a valid configuration with an enabled server in each cluster.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
-        let config = Self::from_text(path, &super::read_to_connect(path)?)?;
+        let config = Self::from_text(path, &super::read_text(path)?)?;
         let servers = config.clusters().flat_map(|cluster| &cluster.servers).filter(|server| server.enable);
         let remedy = "its configure tool, such as `configure-pkcs11 -a IP`";
         placeholder::refuse(path, servers.map(|server| server.hostname.as_str()), remedy)?;

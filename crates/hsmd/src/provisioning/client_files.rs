@@ -15,7 +15,6 @@ use crate::storage::directory::{
 };
 use crate::storage::private_files::{WriteError, json, write_json};
 use files::config::{Config, Pkcs11Config, ServerConfig};
-use files::rehearsal::{installed, journal};
 use files::{os_error_text, unreadable};
 use protocol::device::Member;
 use wire::pem_file::load_chain;
@@ -114,9 +113,9 @@ pub fn write_bundle(
         Replacement::OwnBundle | Replacement::AnyBundle => Copies::All,
         Replacement::Forced => Copies::OfLostSettings,
     };
+    fs::create_dir_all(out).map_err(failed)?;
     for (name, content) in contents {
-        let path = installed::path_to_write(&out.join(name)).map_err(failed)?;
-        journal::create_directories(files::parent_directory(&path)).map_err(failed)?;
+        let path = out.join(name);
         let is_new = !path.exists();
         if let Some(replaced) = replace_keeping_copy(path.clone(), content, copies)? {
             report(&replaced);

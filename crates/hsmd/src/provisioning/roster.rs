@@ -222,8 +222,7 @@ impl Roster {
             return Err(RosterError::SingleHsm(cluster.to_owned()));
         }
         let directories = numbered_directories(cluster)?;
-        let lock = files::rehearsal::refuse_lasting(cluster).and_then(|()| File::open(cluster));
-        let lock = lock.and_then(|file| file.lock().map(|()| file));
+        let lock = File::open(cluster).and_then(|file| file.lock().map(|()| file));
         let lock = lock.map_err(|error| WriteError::Unwritable(cluster.to_owned(), error))?;
         let removed = read_removed(cluster)?;
         let foreign = foreign_directories(cluster, &directories, &removed);

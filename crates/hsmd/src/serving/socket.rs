@@ -223,9 +223,9 @@ fn version_mismatch() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "it is stopping, or of another release; restart hsmd")
 }
 
-/// Connects to the socket, or in a rehearsal to that of the HSM's copy. Returns `None` if no process is listening.
+/// Connects to the socket in an HSM's directory. Returns `None` if no process is listening.
 fn connect(directory: &Path) -> io::Result<Option<net::UnixStream>> {
-    match with_socket_path(&files::rehearsal::stand_in_for(directory)?, net::UnixStream::connect) {
+    match with_socket_path(directory, net::UnixStream::connect) {
         Ok(stream) => Ok(Some(stream)),
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => {
             Ok(None)

@@ -9,7 +9,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tempfile::NamedTempFile;
+use tempfile::{NamedTempFile, PersistError};
 
 use super::empty_directory::EmptyDirectory;
 use super::file_system::{KEEPS_NO_MODES, explain_unsuitable, is_private};
@@ -64,9 +64,7 @@ pub(crate) fn create_directory_as<E: From<WriteError>>(
     let parent = parent(dir);
     // A temporary directory's parent is missing only if a signal has just had it removed, and it must not come back.
     if durability == Durability::Durable {
-        files::rehearsal::refuse_lasting(dir)
-            .and_then(|()| fs::create_dir_all(parent))
-            .map_err(unwritable)?;
+        fs::create_dir_all(parent).map_err(unwritable)?;
     }
     // The new directory may replace an empty directory, but nothing else.
     // `components` removes a final slash, with which a plain file would seem absent.
@@ -161,7 +159,7 @@ impl NewFile {
         if path.exists() {
             return Err(WriteError::Exists(path.to_owned()));
         }
-        let file = empty_beside(path).map_err(unwritable(path))?;
+        let file = NamedTempFile::new_in(parent(path)).map_err(unwritable(path))?;
         Ok(Self { path: path.to_owned(), file: BufWriter::new(file) })
     }
 
@@ -186,8 +184,7 @@ impl Write for NewFile {
 
 /// Renames a synced temporary file to `path`, and syncs the directory. Fails if `path` exists.
 fn persist(file: NamedTempFile, path: &Path) -> Result<(), WriteError> {
-    let create = || file.persist_noclobber(path).map(|_| path.to_owned()).map_err(|error| error.error);
-    files::rehearsal::journal::creating(path, create).map_err(|error| match error.kind() {
+    file.persist_noclobber(path).map_err(|PersistError { error, .. }| match error.kind() {
         io::ErrorKind::AlreadyExists => WriteError::Exists(path.to_owned()),
         _ => unwritable(path)(error),
     })?;
@@ -223,16 +220,10 @@ pub fn remove(path: &Path) -> Result<(), WriteError> {
 
 /// Writes a temporary file (mode 0600) in the directory of `path`, so that it can be renamed atomically.
 fn temporary(path: &Path, bytes: &[u8]) -> io::Result<NamedTempFile> {
-    let mut file = empty_beside(path)?;
+    let mut file = NamedTempFile::new_in(parent(path))?;
     file.write_all(bytes)?;
     file.as_file().sync_all()?;
     Ok(file)
-}
-
-/// Creates an empty temporary file beside `path`. In a rehearsal, this fails in the directory of a lasting cluster.
-fn empty_beside(path: &Path) -> io::Result<NamedTempFile> {
-    files::rehearsal::refuse_file_of_lasting(path)?;
-    NamedTempFile::new_in(parent(path))
 }
 
 /// Returns the directory that contains `path`. For a bare file name, that is `.`.

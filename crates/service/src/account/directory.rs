@@ -58,7 +58,6 @@ impl Paths {
     /// Opens the directory, creating it if necessary. The returned file locks it until it is dropped.
     pub(super) fn open(dir: &Path) -> Result<(Self, State, File), OpenError> {
         let failed = |error| OpenError::Directory(dir.to_owned(), error);
-        files::rehearsal::refuse_lasting(dir).map_err(failed)?;
         create_private_directory(dir).map_err(|error| match error.kind() {
             // An existing directory is no error, so the path must exist as something else, such as a file.
             ErrorKind::AlreadyExists => failed(Errno::NOTDIR.into()),

@@ -125,7 +125,8 @@ impl BackupDefect {
 /// The magic bytes of a backup. The digit is the format version.
 const MAGIC: &[u8; 8] = b"CHSMBAK2";
 
-/// Stands in place of [`MAGIC`] in a backup of a rehearsal's copy, which must never be taken for one of the real HSM.
+/// Stands in place of [`MAGIC`] in a backup that an earlier release has made of a rehearsal's copy. Such a backup must
+/// never be taken for one of the real HSM.
 const REHEARSED: &[u8; 8] = b"CHSMBAKR";
 
 /// The files that a clone shares with its source.
@@ -207,8 +208,8 @@ impl Backup {
         let with_path = |error: fn(PathBuf) -> BackupError| error(backup.to_owned());
         let (magic, sealed) = file.split_first_chunk().ok_or_else(|| with_path(BackupError::NotABackup))?;
         let decode = match magic {
-            REHEARSED if !files::rehearsal::is_active() => return Err(with_path(BackupError::Rehearsed)),
-            MAGIC | REHEARSED => Self::decode,
+            REHEARSED => return Err(with_path(BackupError::Rehearsed)),
+            MAGIC => Self::decode,
             earlier::MAGIC => earlier::decode,
             _ => return Err(with_path(BackupError::Newer)),
         };
@@ -330,10 +331,9 @@ impl<State> Backup<State> {
             return Err(WriteError::Exists(backup.to_owned()).into());
         }
         let secret = read_or_create_key(key)?;
-        let magic = if files::rehearsal::is_active() { REHEARSED } else { MAGIC };
-        let sealed = vault::seal_with(&secret, magic, &self.encode(snapshot).ok_or(CryptoError)?)?;
+        let sealed = vault::seal_with(&secret, MAGIC, &self.encode(snapshot).ok_or(CryptoError)?)?;
         // If this write fails, keep even a new key file: another process may just have made a backup with it.
-        Ok(write_new(backup, &[magic.as_slice(), &sealed].concat())?)
+        Ok(write_new(backup, &[MAGIC.as_slice(), &sealed].concat())?)
     }
 
     fn encode(&self, snapshot: Bytes) -> Option<Zeroizing<Vec<u8>>> {

@@ -75,7 +75,6 @@ impl Store {
     ///
     /// Fails if it does not exist, is in use, or cannot be read.
     pub fn open(path: &Path) -> Result<(Self, Hsm), StoreError> {
-        files::rehearsal::refuse_lasting(path)?;
         let file = File::options().read(true).write(true).open(path)?;
         lock(|| file.try_lock())?;
         let opened = Self::open_locked(&StoreFile::new(file, path, Durability::Durable)?, Some(path))?;
