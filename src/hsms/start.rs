@@ -11,7 +11,7 @@ use super::dev::{DevCluster, TypeArguments, temporary_directory, temporary_paren
 use super::{ClusterKind, Clusters, ClustersError, Lifetime};
 use client::cluster::Dial;
 use files::layout::{CLONE_DIRECTORY, CLUSTER_VARIABLE};
-use files::{ExecCluster, Protection};
+use files::{ExecRun, Protection};
 use hsmd::engine::Violations;
 use hsmd::faults::Injector;
 
@@ -132,7 +132,7 @@ impl Clusters {
 /// have installed or copied their configuration.
 pub(super) fn are_of_exec(dials: &[Dial]) -> bool {
     // Under `sudo` or `env -i`, the variable is gone.
-    let directory = test_directory().or_else(|| ExecCluster::of_ancestor()?.directory);
+    let directory = test_directory().or_else(|| ExecRun::of_ancestor()?.directory);
     let Some(directory) = directory else { return false };
     let sockets = [directory.join(CLONE_DIRECTORY), directory]
         .map(|it| temporary_sockets(&it).unwrap_or_default())

@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 
 use crate::configure::{CLIENT_FILE, CONSOLE_FILE};
 use crate::hsms::dev::temporary_sockets;
-use files::config::{ClientConfig, Config, PLACEHOLDER, ServerConfig, exec_directory};
+use files::config::{ClientConfig, Config, PLACEHOLDER, ServerConfig};
 use files::layout::CLONE_DIRECTORY;
-use files::{limit, read_regular_text};
+use files::{ExecRun, limit, read_regular_text};
 
 /// The name that AWS's documentation uses for the console's configuration.
 const DOCUMENTED_CONSOLE_FILE: &str = "/opt/cloudhsm/etc/cloudhsm_mgmt_config.cfg";
@@ -41,7 +41,9 @@ impl ExecConfig {
     fn in_place_of(named: &Path, replaceable: &[&str]) -> Option<Self> {
         let path = PathBuf::from(env::var_os("CLOUDHSM_CONSOLE_CONFIG")?);
         // A script may have pointed the variable at another cluster.
-        let directory = exec_directory().filter(|directory| resolved(&path).parent() == Some(directory))?;
+        let directory = ExecRun::of_variable()?
+            .directory
+            .filter(|directory| resolved(&path).parent() == Some(directory))?;
         let is_replaceable = replaceable.iter().any(|file| resolved(Path::new(file)) == resolved(named));
         if !is_replaceable || !INSTALLED_FILES.iter().all(|file| is_unconfigured(Path::new(file))) {
             return None;

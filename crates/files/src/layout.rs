@@ -23,9 +23,6 @@ pub const REPORT_FILE: &str = "violations";
 /// The environment variable that names the directory of the cluster under test. `hsmd exec` sets it.
 pub const CLUSTER_VARIABLE: &str = "CLOUDHSM_CLUSTER_DIR";
 
-/// The directory of the files that AWS's tools read by default.
-pub(crate) const INSTALLED: &str = "/opt/cloudhsm/etc";
-
 /// The directory of a temporary cluster's clone, inside the cluster's own.
 pub const CLONE_DIRECTORY: &str = "temporary-clone";
 

@@ -6,12 +6,13 @@
 //! [`config`] parses the configuration files.
 
 mod access_log;
+mod age;
 mod ancestors;
 mod attributes;
 pub mod config;
 mod decoder;
 mod descriptor;
-mod exec_cluster;
+mod exec_run;
 mod file_id;
 mod json;
 pub mod layout;
@@ -44,9 +45,10 @@ use rustix::io::Errno;
 use rustix::process::geteuid;
 
 pub use access_log::{AccessLog, Accesses};
+pub use age::creation_time;
 pub use decoder::{Decoder, decode_line, decode_lossily, valid_line};
 pub use descriptor::accept_only_inherited_descriptors;
-pub use exec_cluster::ExecCluster;
+pub use exec_run::ExecRun;
 pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};

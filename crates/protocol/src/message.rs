@@ -19,7 +19,7 @@ use super::{Refusal, Reply, Request};
 
 /// The protocol version, which covers the messages, the operations, the refusals and replication. A release that
 /// changes any of these raises the version. A program speaks only this version.
-pub const VERSION: u16 = 15;
+pub const VERSION: u16 = 16;
 
 /// The bit that an HSM sets in [`Hello::version`] when it connects to another HSM, to show that it is not a client.
 pub const MEMBER: u16 = 0x8000;
@@ -41,8 +41,8 @@ pub struct Hello {
 /// The HSM's first frame.
 ///
 /// Every version has this layout, so that a client can name the version of an HSM that it cannot use. If the versions
-/// are equal, the frame goes on with `Some` of the HSM's origin: its cluster's type and [`ClusterId`], and its
-/// directory.
+/// are equal, the frame goes on with `Some` of the HSM's origin: its cluster's type and [`ClusterId`], its
+/// directory, and what runs it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Welcome {
     /// The HSM's [`VERSION`]. If the client has another, the HSM closes the connection.

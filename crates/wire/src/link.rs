@@ -5,7 +5,7 @@
 
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Instant, SystemTime};
 use std::{io, thread};
 
 use bytes::Bytes;
@@ -61,6 +61,20 @@ pub struct Origin {
     pub cluster_id: ClusterId,
     /// The directory from which the HSM runs. Only this tells an HSM from a copy of its directory.
     pub directory: FileId,
+    /// What runs the HSM.
+    pub host: Host,
+}
+
+/// What runs an HSM. A client under `hsmd exec` tells by this whether the HSM serves a test.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub enum Host {
+    /// A tool or `hsmd exec`, which runs the HSM for a test or a rehearsal.
+    Tool,
+    /// A daemon, which may run any directory.
+    Daemon {
+        /// When the HSM's directory was made. For a member that was added to a cluster, this is the time of the cluster.
+        created: SystemTime,
+    },
 }
 
 /// A link that this side has closed, and whose other end the HSM may not have closed yet.
@@ -217,6 +231,12 @@ impl Link {
     #[must_use]
     pub fn directory(&self) -> FileId {
         self.origin.directory
+    }
+
+    /// Returns what runs the HSM.
+    #[must_use]
+    pub fn host(&self) -> Host {
+        self.origin.host
     }
 
     /// Returns the address to which this link is connected, or `None` if the connection is lost.

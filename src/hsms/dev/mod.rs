@@ -35,7 +35,7 @@ use hsmd::engine::Numbering;
 use hsmd::faults::{self, FaultSpec, InjectError, Injector};
 use hsmd::provisioning::init::{self, InitError, Names, NewCluster};
 use hsmd::provisioning::pki::CaChoice;
-use hsmd::serving::run::RunningHsm;
+use hsmd::serving::run::{RunningHsm, StartOptions};
 use hsmd::storage::directory::{CONFIG, hsm_directories};
 use hsmd::storage::private_files::Durability;
 use hsmd::storage::settings::HashCost;
@@ -296,7 +296,9 @@ impl DevCluster {
         for Pair { server, directory: hsm, position } in pairs {
             let listen = if net.is_some() { None } else { Some(free_address(sockets.get(position))) };
             let running = match durability {
-                Durability::Durable => started.block_on(RunningHsm::start(hsm, listen)),
+                Durability::Durable => {
+                    started.block_on(RunningHsm::start_with(hsm, StartOptions::in_tool(listen)))
+                }
                 Durability::Temporary => started.block_on(RunningHsm::start_temporary(hsm, listen)),
             };
             let running =

@@ -18,7 +18,7 @@ use crate::hsms::dev::TypeArguments;
 use crate::hsms::{ClusterPlan, Storage};
 use crate::runner::{Preparation, Runner, Setup};
 use crate::tools::advice::ACTIVATED_BY_SETUP;
-use files::ExecCluster;
+use files::ExecRun;
 use protocol::Secret;
 
 use super::child::Supervisor;
@@ -91,7 +91,7 @@ pub(super) fn exec(
     // The last variable is `CLOUDHSM_CLUSTER_DIR`.
     let environment @ [.., (_, cluster_directory)] = &runner.clusters.environment()?;
     let client_report = ClientReport::create(cluster_directory)?;
-    ExecCluster::announce(cluster_directory.clone())?;
+    ExecRun::announce(cluster_directory.clone())?;
     if setup.is_some() && runner.is_activated() {
         fs::write(cluster_directory.join(ACTIVATED_BY_SETUP), "")?;
     }

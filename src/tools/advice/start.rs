@@ -6,6 +6,7 @@ use super::daemon_control::{UNIT_DIRECTORY, is_unit_set_up, start_command};
 use client::Error;
 use client::cluster::{Dial, Owner};
 use files::config::Home;
+use files::creation_time;
 use hsmd::provisioning::member_list::list_members;
 use protocol::message::{CLIENT_PORT, PORT};
 
@@ -24,13 +25,14 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         }
     }
 
-    if let Some(Home::TestCluster(_) | Home::AncestorsTestCluster) = dial.home {
+    let Owner::File(certificate) = &dial.owner else { return None };
+    if is_out_of_test(dial) {
         return Some(
-            "Under `hsmd exec`, name the test cluster in place of the installed file: \"$CLOUDHSM_CLUSTER_DIR\""
+            "Under `hsmd exec`, name the test cluster, \"$CLOUDHSM_CLUSTER_DIR\"; run a step for a lasting cluster \
+             outside `hsmd exec`"
                 .to_owned(),
         );
     }
-    let Owner::File(certificate) = &dial.owner else { return None };
     // A cluster's directory holds both the HSMs and the CA certificate that its configuration files name. So the
     // certificate's directory is the best guess. `components` removes the slash at its end.
     let directory = certificate.with_file_name("");
@@ -49,6 +51,14 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
         advice.push_str(&format!("; for {UNIT_DIRECTORY}, use systemctl instead"));
     }
     Some(advice)
+}
+
+/// Returns whether the program runs under `hsmd exec`, and its configuration is not in a cluster's directory that this
+/// run has made. Starting the HSMs would then not help, because the program would refuse them.
+fn is_out_of_test(dial: &Dial) -> bool {
+    let Some(run) = dial.exec_run() else { return false };
+    let Some(Home(directory)) = &dial.home else { return true };
+    run.directory.as_ref() != Some(directory) && !creation_time(directory).is_some_and(|it| run.has_made(it))
 }
 
 /// Returns whether one of a directory's HSMs has this address. The CA certificate alone does not prove that, because

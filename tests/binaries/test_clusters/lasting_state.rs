@@ -8,11 +8,12 @@ use testutils::environment::clean_command;
 use testutils::process::{Exited, console, program_path, quoted, run};
 use testutils::{needs, needs_cover};
 
+use super::exec_reach::REFUSAL;
 use crate::hints::followed_hints::between;
 
 /// Runs a script that must succeed, in an empty directory and with the programs in `PATH`.
 #[track_caller]
-fn shell(wrapper: &[&str], script: &str) -> Exited {
+pub(super) fn shell(wrapper: &[&str], script: &str) -> Exited {
     let home = tempfile::tempdir().unwrap();
     let path = format!("{}:{}", program_path("hsmd").parent().unwrap().display(), env::var("PATH").unwrap());
     run(
@@ -53,9 +54,8 @@ fn under_exec_no_installed_file_leads_outside_the_test_cluster() {
         ("env -i PATH=\"$PATH\" key_mgmt_util singlecmd listUsers", true),
         ("env -i PATH=\"$PATH\" sh -c \"cloudhsm-cli user list; exit\"", true),
         ("CLOUDHSM_CLUSTER_DIR=$DIR key_mgmt_util singlecmd listUsers", true),
-        ("env -i PATH=\"$PATH\" cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
+        ("env -i PATH=\"$PATH\" cloudhsm_mgmt_util \"$DIR\" -c listUsers", true),
         (&format!("{install_own} env -i PATH=\"$PATH\" key_mgmt_util singlecmd listUsers"), false),
-        ("cloudhsm_mgmt_util \"$DIR\" -c listUsers", false),
         ("key_mgmt_util \"$CLOUDHSM_CONSOLE_CONFIG\" singlecmd listUsers", false),
         ("key_mgmt_util --dev 1 singlecmd listUsers", false),
         (&format!("{install_own} key_mgmt_util singlecmd listUsers"), false),
@@ -68,11 +68,7 @@ fn under_exec_no_installed_file_leads_outside_the_test_cluster() {
             "configure --cluster \"$DIR\"; hsmd exec -- sh -ec '{line}' || echo has failed"
         ));
         assert_eq!(stdout.contains("has failed"), is_refused, "{line}: {stdout}{stderr}");
-        assert_eq!(
-            (stdout + &stderr).contains("leads outside the test cluster"),
-            is_refused,
-            "{line}: {stderr}"
-        );
+        assert_eq!((stdout + &stderr).contains(REFUSAL), is_refused, "{line}: {stderr}");
     }
 }
 

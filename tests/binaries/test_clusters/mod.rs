@@ -6,6 +6,7 @@ mod dev_dir_copies;
 mod disabled_servers;
 mod exec;
 mod exec_net;
+mod exec_reach;
 mod faults;
 mod lasting_state;
 mod next_directive;

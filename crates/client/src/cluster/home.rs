@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use super::{Dial, OpenOutcome};
+use super::Dial;
 use files::config::{self, Home};
 use files::layout::{CONTROL_SOCKET, SETTINGS, present_hsm_directories};
-use files::{ExecCluster, FileId, limit, read_regular_text, shell_argument};
+use files::{FileId, limit, read_regular_text, shell_argument};
 use protocol::device::Member;
 use wire::cluster_name::{cluster_id, read_cluster_name};
 use wire::link::Link;
@@ -30,35 +30,19 @@ impl Dial {
     /// Returns why a new link must not be used, if it has led to an HSM that does not belong to this server's home.
     ///
     /// The home is examined anew for each link, because its members may change while a client runs.
-    pub(super) fn refusal_of(&self, opened: &mut OpenOutcome) -> Option<String> {
-        let (OpenOutcome::Trusted(link) | OpenOutcome::Limited(link, _)) = opened else { return None };
+    pub(super) fn refusal_by_home(&self, link: &mut Link) -> Option<String> {
         // In a rehearsal, every HSM that responds is a copy, and is meant to be one.
-        let home = self.home.as_ref().filter(|_| !files::rehearsal::is_active())?;
-        let directory_of_hsm = link.directory();
-        let refusal_outside = |test_cluster: ExecCluster| {
-            (!test_cluster.hsms.contains(&directory_of_hsm)).then(|| {
-                "the installed configuration leads outside the test cluster of `hsmd exec`; name the test cluster, \
-                 \"$CLOUDHSM_CLUSTER_DIR\", or the other cluster's directory"
-                    .to_owned()
-            })
-        };
-
-        match home {
-            Home::TestCluster(directory) => refusal_outside(ExecCluster::in_directory(directory)),
-            Home::AncestorsTestCluster => refusal_outside(ExecCluster::of_ancestor()?),
-            Home::Directory(directory) => {
-                let hsms = present_hsm_directories(directory);
-                let is_member = hsms.iter().any(|hsm| FileId::of(hsm) == Some(directory_of_hsm));
-                let is_wrong = !is_member && self.takes_place_of_member(&hsms, link);
-                is_wrong.then(|| {
-                    format!(
-                        "another cluster or a copy is at this address, not {}; name that cluster's own directory, or \
-                         stop that cluster",
-                        shell_argument(directory)
-                    )
-                })
-            }
-        }
+        let Home(directory) = self.home.as_ref().filter(|_| !files::rehearsal::is_active())?;
+        let hsms = present_hsm_directories(directory);
+        let is_member = hsms.iter().any(|hsm| FileId::of(hsm) == Some(link.directory()));
+        let is_wrong = !is_member && self.takes_place_of_member(&hsms, link);
+        is_wrong.then(|| {
+            format!(
+                "another cluster or a copy is at this address, not {}; name that cluster's own directory, or stop \
+                 that cluster",
+                shell_argument(directory)
+            )
+        })
     }
 
     /// Returns whether the HSM of a link, which runs from none of the directories `hsms`, has the address of a member

@@ -43,6 +43,7 @@
 //! # }
 //! ```
 
+mod admission;
 mod call;
 mod change;
 mod close;

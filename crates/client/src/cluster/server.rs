@@ -12,6 +12,7 @@ use tokio::task::JoinHandle;
 use super::ClusterIdentity;
 use super::history::History;
 use super::login::{LoggedInUser, LoginEffect};
+use files::ExecRun;
 use files::config::{Home, ServerConfig};
 use protocol::ClusterType;
 use protocol::dots::ChangeContext;
@@ -42,6 +43,9 @@ pub struct Dial {
     pub identity: Option<Arc<TlsIdentity>>,
     /// The cluster that the configuration file is meant for. An HSM that takes the place of a member is refused.
     pub home: Option<Home>,
+    /// The run of `hsmd exec` that the environment has named. It is kept, because a program such as nginx clears its
+    /// environment after it has loaded a library.
+    pub named_run: Option<ExecRun>,
 }
 
 /// Where the cluster's CA certificate comes from.
@@ -145,6 +149,7 @@ impl Dial {
             owner: Owner::File(server.owner_cert_path().to_owned()),
             identity: identity.map(Arc::new),
             home: server.home.clone(),
+            named_run: ExecRun::of_variable(),
         })
     }
 
@@ -154,7 +159,8 @@ impl Dial {
         self.refusal_of(&mut outcome).map_or(outcome, OpenOutcome::Failed)
     }
 
-    /// Like [`open`](Self::open), but also tells whether a certificate is at fault. The caller checks the HSM's home.
+    /// Like [`open`](Self::open), but also tells whether a certificate is at fault. The caller must then ask
+    /// [`refusal_of`](Self::refusal_of).
     pub(super) async fn attempt(&self, limits: &Limits) -> Attempt {
         let limitation = match self.anchor() {
             Err(error) => Limitation::NoAnchor(error),

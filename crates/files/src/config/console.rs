@@ -201,7 +201,8 @@ impl Config {
     fn is_duplicate(&self, index: usize) -> bool {
         let Some((earlier, [server, ..])) = self.servers.split_at_checked(index) else { return false };
         let mut enabled = earlier.iter().filter(|other| other.is_enabled());
-        let have_two_homes = |other: &ServerConfig| matches!((&other.home, &server.home), (Some(Home::Directory(one)), Some(Home::Directory(other))) if one != other);
+        let have_two_homes =
+            |other: &ServerConfig| other.home.is_some() && server.home.is_some() && other.home != server.home;
         server.is_enabled()
             && enabled.any(|other| other.is_at(&server.hostname, server.port) && !have_two_homes(other))
     }

@@ -37,7 +37,7 @@ use std::path::Path;
 use crate::{ReadError, Text, limit, read_text_or_pipe, unreadable};
 pub use client::{ClientConfig, KeyConfig};
 pub use console::{Config, ConfigError, ServerConfig};
-pub use home::{Home, exec_directory};
+pub use home::Home;
 pub use lenient::{blanked, read};
 pub use log::Log;
 pub use pkcs11::{AWAITS_SECOND_HSM, KeyWrapMapping, Pkcs11Cluster, Pkcs11Config};

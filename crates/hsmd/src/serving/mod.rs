@@ -1,6 +1,6 @@
 //! The network side of a running HSM.
 //!
-//! * [`run`] opens an HSM's directory and starts it.
+//! * [`run`] opens an HSM's directory and starts it. `host` finds out whether the HSM may serve a test.
 //! * [`server`] accepts connections, and [`unauthenticated`] limits those without a login.
 //! * [`tls`] presents the HSM's certificate, and `client_verifier` verifies the clients' certificates.
 //! * `session` reads the requests of one connection, and passes them to the [`engine`](crate::engine).
@@ -15,6 +15,7 @@ pub mod daemon;
 pub mod fault_request;
 mod gate;
 pub mod health;
+mod host;
 mod listener;
 mod notices;
 pub mod probe;

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::control;
 use super::daemon::Daemon;
 use super::gate::Gate;
+pub use super::host::Starter;
 use super::requests::Requests;
 use super::server;
 use super::shared::Shared;
@@ -66,6 +67,16 @@ pub struct StartOptions {
     pub clock: Clock,
     /// An upper limit on connections, if the process is short of file descriptors.
     pub max_connections: Option<u32>,
+    /// The kind of program that starts the HSM.
+    pub starter: Starter,
+}
+
+impl StartOptions {
+    /// Returns the options of an HSM that a tool or `hsmd exec` runs on this address.
+    #[must_use]
+    pub fn in_tool(listen: Option<SocketAddr>) -> Self {
+        Self { listen, starter: Starter::Tool, ..Self::default() }
+    }
 }
 
 /// An error from starting an HSM.
@@ -142,7 +153,7 @@ impl RunningHsm {
     /// See [`start`](Self::start).
     pub async fn start_temporary(directory: &Path, listen: Option<SocketAddr>) -> Result<Self, RunError> {
         let opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
-        Self::serve(directory, opened, StartOptions { listen, ..StartOptions::default() }, None)
+        Self::serve(directory, opened, StartOptions::in_tool(listen), None)
     }
 
     /// Like [`start_temporary`](Self::start_temporary), for a rehearsal's copy, which gets [its original's
@@ -158,7 +169,7 @@ impl RunningHsm {
     ) -> Result<Self, RunError> {
         let mut opened = HsmDirectory::open_with(directory, Store::open_temporary)?;
         opened.hsm.set_original_logins(logins);
-        Self::serve(directory, opened, StartOptions { listen: Some(listen), ..StartOptions::default() }, None)
+        Self::serve(directory, opened, StartOptions::in_tool(Some(listen)), None)
     }
 
     fn serve(
@@ -167,7 +178,7 @@ impl RunningHsm {
         start: StartOptions,
         daemon: Option<Daemon>,
     ) -> Result<Self, RunError> {
-        let StartOptions { listen, clock, max_connections: descriptor_limit } = start;
+        let StartOptions { listen, clock, max_connections: descriptor_limit, starter } = start;
         let HsmDirectory { settings, store, hsm, key, certificates, vault } = opened;
         settings.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
 
@@ -193,9 +204,9 @@ impl RunningHsm {
         let replication =
             Replication::new(hsm.identity(), &members, interval, &certificates, attester.clone());
         replication.set_name(read_cluster_name(directory)?);
-        let open_directory =
-            File::open(directory).map_err(unreadable(directory)).map_err(DirectoryError::from)?;
+        let open_directory = keep_open(directory)?;
 
+        let host = starter.host(directory, &members);
         let gate = Gate::new(clock.clone());
         let (engine, engine_task) = Engine::start(store, hsm, members, max_connections, certificates, clock)?;
 
@@ -203,6 +214,7 @@ impl RunningHsm {
         let shared = Arc::new(Shared {
             hsm_id: hsm_id.clone(),
             directory: open_directory,
+            host,
             tls: tls.acceptor(engine.trusted_clients())?,
             engine,
             worker: Worker::new(hasher, vault, attester),
@@ -316,6 +328,10 @@ impl RunningHsm {
             let _ = control.await;
         }
     }
+}
+
+fn keep_open(directory: &Path) -> Result<File, DirectoryError> {
+    Ok(File::open(directory).map_err(unreadable(directory))?)
 }
 
 fn serve_control_socket(

@@ -182,6 +182,7 @@ async fn exchange_hello(
         cluster_type: shared.engine.cluster_type(),
         cluster_id: shared.replication.cluster_id(),
         directory: shared.directory.metadata()?.into(),
+        host: shared.host,
     };
     frames.send(frame::encode(&(welcome, Some(origin)))?).await?;
     frames.set_limit(MAX_CALL);

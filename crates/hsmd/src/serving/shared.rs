@@ -15,6 +15,7 @@ use crate::engine::Engine;
 use crate::engine::worker::Worker;
 use crate::replication::{Replica, Replication};
 use wire::Limits;
+use wire::link::Host;
 
 /// The parts of an HSM that all its connections share.
 #[expect(missing_docs, reason = "the types are self-explanatory")]
@@ -22,6 +23,8 @@ pub struct Shared {
     pub hsm_id: String,
     /// The HSM's directory. It is kept open, so that no other directory gets its identity if it is deleted.
     pub(crate) directory: File,
+    /// What runs the HSM.
+    pub(crate) host: Host,
     /// The TLS acceptor, with the cluster's certificate and key.
     pub tls: Acceptor,
     /// The owner of the HSM's state, which decides requests.

@@ -65,7 +65,7 @@ fn take_over(session: &mut Session<'_>, name: &str) -> String {
     // The directories of a rehearsal are gone when it ends.
     let homes = Vec::from_iter(session.cluster.servers().iter().map(|server| server.dial().home.clone()));
     let cluster = match homes.first() {
-        Some(first @ Some(Home::Directory(directory)))
+        Some(first @ Some(Home(directory)))
             if homes.iter().all(|home| home == first) && !files::rehearsal::is_active() =>
         {
             files::shell_argument(directory)
