@@ -7,15 +7,17 @@ use super::{
     Action, Directive, DirectiveError, Impact, Needs, OnError, Runner, RunnerError, code, directive, help,
     setup, sign,
 };
-use crate::hsms::ClustersError;
+use crate::hsms::{ClustersError, Lifetime, Site};
 use crate::tools::Tool;
 use crate::ui::{self, DirectiveSupport, Preview};
+use hsmd::faults::FaultSpec;
 
 impl Runner {
     /// Fails unless the directive is allowed on this cluster.
     pub(super) fn admit(&self, directive: &Directive<'_>) -> Result<(), RunnerError> {
         let cluster = self.clusters.kind;
         match (directive.needs, &directive.action) {
+            (needs, Action::Fault(fault)) if needs.are_met_by(cluster) => self.refuse_lasting_loss(fault),
             (needs, _) if needs.are_met_by(cluster) => Ok(()),
             (Needs::Rehearsal, _) => Err(RunnerError::NoRehearsal),
             (_, Action::Fault(_)) if directive.impact == Impact::Deletes => {
@@ -28,6 +30,18 @@ impl Runner {
                 Err(ClustersError::NotDevelopment.into())
             }
         }
+    }
+
+    /// Fails for a fault that would remove a key or a user from the directory of `--dev-dir`, which may be that of any
+    /// stopped cluster. A clone's data ends with the run, and a set-up is meant to leave its mark in the directory.
+    pub(super) fn refuse_lasting_loss(&self, fault: &FaultSpec) -> Result<(), RunnerError> {
+        let is_on_clone = fault.server.is_some_and(|server| self.clusters.site_of(server) == Site::Clone);
+        let is_kept = self.clusters.kind.lifetime == Lifetime::DevDir && !is_on_clone;
+        let is_in_setup = matches!(self.setup_file.get(), setup::FileState::Running);
+        if fault.what.removes_data() && is_kept && !is_in_setup {
+            return Err(RunnerError::LastingLoss);
+        }
+        Ok(())
     }
 
     /// Returns the error with which a line that begins with `#!` is certain to end its script, without running it.

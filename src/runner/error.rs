@@ -25,6 +25,11 @@ pub enum RunnerError {
     /// The text is empty, or a further line that says how to inject the fault for real.
     #[error("a fault needs a test cluster, or --rehearse, which injects it into a copy of this cluster{0}")]
     NoFaults(String),
+    #[error(
+        "--dev-dir keeps its data, so this loss would be for good\nTo try it on a copy, pass `DIR --rehearse` in place \
+         of `--dev-dir DIR`. If the loss is meant, put its directive into the file of --setup."
+    )]
+    LastingLoss,
     #[error("this run would be real; pass --rehearse, or remove this line")]
     NoRehearsal,
     #[error("{0} is for a development cluster: use --dev or --dev-dir")]

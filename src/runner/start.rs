@@ -110,6 +110,10 @@ impl Runner {
         };
         let is_kept = matches!(plan.storage, Storage::Kept(_));
         let runner = Self::run(plan, net)?;
+        // The set-up changes the cluster, so it does not run if a fault is going to be refused.
+        for fault in &preparation.faults {
+            runner.refuse_lasting_loss(fault).map_err(|error| error.at(format!("--fault {fault}")))?;
+        }
         if let Some(setup) = setup {
             // A set-up may fail because an earlier run has already set up the kept cluster. The error then says so.
             let was_used_before = is_kept && runner.is_activated();

@@ -9,6 +9,7 @@ mod exec_net;
 mod exec_reach;
 mod faults;
 mod lasting_state;
+mod losses;
 mod next_directive;
 mod setup_sessions;
 mod sign_directive;
