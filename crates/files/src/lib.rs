@@ -53,7 +53,7 @@ pub use file_id::FileId;
 pub use json::json_error;
 pub use lines::{lines, lines_with_endings, with_line_feeds};
 pub use old_copy::{keep_copy, keep_copy_before_write};
-pub use password_line::{read_descriptor_line, read_line};
+pub use password_line::{read_descriptor_line, read_line, read_only_line};
 pub use pem::{DamagedPem, first_pem_block, pem_blocks, pem_lines};
 pub use pipe::reserve_for_script;
 pub use quoting::{shell_argument, single_quoted};
@@ -121,6 +121,10 @@ pub enum AccessError {
     /// The file is empty where a line was expected.
     #[error("empty")]
     Empty,
+    /// The file for a new password has more than one line. An expect script may take that word for a prompt, so the
+    /// message avoids it.
+    #[error("has several lines; put the new secret alone into a file, and decrypt an encrypted file first")]
+    SeveralLines,
     /// The path is a terminal, which would echo a password. The argument `-hpswd` prompts for one without echo.
     #[error("a terminal; use -hpswd to type a password")]
     Terminal,

@@ -9,14 +9,17 @@ use std::path::Path;
 use filedescriptor::FileDescriptor;
 use zeroize::Zeroizing;
 
-use super::AccessError;
 use super::access_log::note_descriptor;
-use super::decoder::{Decoder, valid_line};
+use super::decoder::{Decoder, decode_lossily, valid_line};
 use super::descriptor::refuse_unless_inherited;
 use super::pipe::await_data;
+use super::{AccessError, lines};
 
 /// The limit on a line's length, in bytes.
 const MAX_LINE: usize = 1024;
+
+/// How much of a file [`read_only_line`] examines, in bytes. A longer file counts as having several lines.
+const MAX_FILE: usize = 64 * 1024;
 
 /// Reads the first line of a file, or the next line of a pipe, and blocks until that has arrived. Trailing spaces are
 /// kept.
@@ -28,6 +31,28 @@ pub fn read_line(path: &str) -> Result<Zeroizing<String>, AccessError> {
     let mut file = super::open(path)?;
     // On macOS, a path such as `/dev/fd/3` shares its position with the descriptor.
     if file.metadata()?.is_file() {
+        file.rewind()?;
+    }
+    next_line(file)
+}
+
+/// Works like [`read_line`], for a new password. The first of several lines may be a comment, or the public header of an
+/// encrypted file, so a regular file must have no other line that is not blank.
+///
+/// # Errors
+///
+/// Fails as [`read_line`] does, and if a regular file has another line.
+pub fn read_only_line(path: &str) -> Result<Zeroizing<String>, AccessError> {
+    let mut file = super::open(path)?;
+    if file.metadata()?.is_file() {
+        file.rewind()?;
+        // A growing vector would leave copies of the password in freed memory.
+        let mut content = Zeroizing::new(Vec::with_capacity(MAX_FILE + 1));
+        (&file).take(MAX_FILE as u64 + 1).read_to_end(&mut content)?;
+        let line_count = lines(&decode_lossily(&content)).filter(|line| !line.trim().is_empty()).count();
+        if line_count > 1 || content.len() > MAX_FILE {
+            return Err(AccessError::SeveralLines);
+        }
         file.rewind()?;
     }
     next_line(file)
@@ -95,7 +120,7 @@ fn read_blocking(file: &mut File, buffer: &mut [u8]) -> io::Result<usize> {
 mod tests {
     use std::os::fd::AsRawFd;
 
-    use super::{read_descriptor_line, read_line};
+    use super::{AccessError, read_descriptor_line, read_line, read_only_line};
 
     /// Returns all lines of a file with this content.
     fn lines(content: &[u8]) -> Vec<String> {
@@ -126,6 +151,32 @@ mod tests {
             assert_eq!(lines(&content), ["öne\u{a00}", "two"], "{content:x?}");
         }
         assert_eq!(lines(b" blanks count \t\n"), [" blanks count \t"]);
+    }
+
+    #[test]
+    fn a_file_for_a_new_password_has_one_line_besides_blank_ones() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let read = |content: &[u8]| {
+            std::fs::write(&file, content).unwrap();
+            read_only_line(file.path().to_str().unwrap())
+        };
+        let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+
+        for content in
+            [b"#secret1", &b"#secret1\n"[..], b"#secret1\r\n\r\n \t\n", &utf16("\u{feff}#secret1\r\n\r\n")]
+        {
+            assert_eq!(*read(content).unwrap(), "#secret1", "{content:x?}");
+        }
+        for content in [
+            &b"#comment\nsecret12\n"[..],
+            b"$ANSIBLE_VAULT;1.1;AES256\n3662\n",
+            b"-----BEGIN PGP MESSAGE-----\n\njA0E\n",
+            b"age-encryption.org/v1\n\xff\x00",
+            &utf16("\u{feff}one\r\ntwo"),
+            &[&b"secret12"[..], &[b'\n'; 100_000], b"more"].concat(),
+        ] {
+            assert!(matches!(read(content), Err(AccessError::SeveralLines)), "{:x?}", &content[..8]);
+        }
     }
 
     #[test]

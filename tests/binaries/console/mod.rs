@@ -14,6 +14,7 @@ mod last_line;
 pub(crate) mod lasting;
 mod lenient_config;
 mod lifecycle;
+mod new_credentials;
 mod password_descriptors;
 mod password_files;
 mod quiet;

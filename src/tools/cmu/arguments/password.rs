@@ -17,7 +17,7 @@ use crate::ui::{
     Console, ConsoleOutput, DASHES, Input, StandardInput, ask_password, is_like_prompted,
     with_secret_for_password,
 };
-use files::{AccessError, is_standard_input, read_descriptor_line, read_line};
+use files::{AccessError, is_standard_input, read_descriptor_line, read_line, read_only_line};
 use protocol::Secret;
 
 pub(in crate::tools::cmu) const PASSWORD: Argument =
@@ -102,7 +102,7 @@ impl Password {
             Self::Typed(secret) => Ok(secret),
             Self::Prompted => prompt_for(session, prompt),
             Self::Env(name) => variable(&name),
-            Self::File(path) => Ok(read_file(session, path)?),
+            Self::File(path) => Ok(read_file(session, path, read_line)?),
             Self::Fd(number) => Ok(read_descriptor(session, number)?),
         }
     }
@@ -124,7 +124,7 @@ impl Password {
             }
             Self::Typed(secret) => (secret, PasswordOrigin::Command),
             Self::Env(name) => (variable(&name)?, PasswordOrigin::Elsewhere),
-            Self::File(path) => (read_file(session, path)?, PasswordOrigin::Line),
+            Self::File(path) => (read_file(session, path, read_only_line)?, PasswordOrigin::Line),
             Self::Fd(number) => (read_descriptor(session, number)?, PasswordOrigin::Line),
         };
         check_new_password(secret.expose(), origin, SOURCES).map_err(Stop::failed)?;
@@ -207,13 +207,17 @@ fn variable(name: &str) -> Result<Secret, Stop> {
     }
 }
 
-fn read_file(session: &mut Session<'_>, path: String) -> Result<Secret, PasswordError> {
+fn read_file(
+    session: &mut Session<'_>,
+    path: String,
+    read: fn(&str) -> Result<Zeroizing<String>, AccessError>,
+) -> Result<Secret, PasswordError> {
     if is_standard_input(&path)
         && let Some(error) = PasswordError::of_standard_input(session.console)
     {
         return Err(error);
     }
-    read_password_line(session, path.clone(), move || read_line(&path))
+    read_password_line(session, path.clone(), move || read(&path))
 }
 
 fn read_descriptor(session: &mut Session<'_>, number: u32) -> Result<Secret, PasswordError> {
