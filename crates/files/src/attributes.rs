@@ -60,11 +60,14 @@ impl Attributes {
             let _ = fsetxattr(file, name, value, XattrFlags::empty());
         }
 
-        // With another group or another ACL, the group bits would apply to other users. The group then gets no more
-        // than everybody else, so 0660 becomes 0600, and 0664 becomes 0644.
-        let has_same_readers = has_same_group && Self::of(path).is_ok_and(|new| new.acl == self.acl);
+        let has_same_acl = Self::of(path).is_ok_and(|new| new.acl == self.acl);
         let mut mode = self.mode;
-        if !has_same_readers {
+        if self.acl.is_some() && !has_same_acl {
+            // An ACL may shut out a user whom the mode alone would let in.
+            mode &= !(GROUP_BITS | OTHERS_BITS);
+        } else if !has_same_group || !has_same_acl {
+            // With another group or an inherited ACL, the group bits would apply to other users. The group then gets no
+            // more than everybody else, so 0660 becomes 0600, and 0664 becomes 0644.
             let granted_to_others = (mode & OTHERS_BITS) << 3;
             mode &= !GROUP_BITS | granted_to_others;
         }

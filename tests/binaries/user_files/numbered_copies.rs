@@ -85,3 +85,34 @@ fn a_command_succeeds_although_the_next_copys_name_is_too_long() {
     fs::write(home.path().join(format!("{out}.bak")), "").unwrap();
     assert!(sign(&mut console(&[]), home.path(), &out).contains("no copy can be made"));
 }
+
+/// The ACL shuts out user 2001. That user does not exist in a new user namespace, so nobody there can set this ACL.
+#[test]
+fn only_the_owner_reads_a_copy_that_cannot_get_the_acl() {
+    use std::os::unix::fs::PermissionsExt;
+
+    if !testutils::privileges::may_unshare(&[]) {
+        return;
+    }
+    let home = tempfile::tempdir().unwrap();
+    let shell =
+        |line: &str| run(&mut crate::hints::followed_hints::shell(line, home.path()), "").with_code(0);
+    shell("for name in plain denied; do configure --template client > $name; chmod 644 $name; done");
+    let entry = |tag: u8, rights: u8, id: u32| [[tag, 0, rights, 0], id.to_le_bytes()].concat();
+    let [owner, group, mask, others] =
+        [(0x01, 6), (0x04, 4), (0x10, 4), (0x20, 4)].map(|it| entry(it.0, it.1, !0));
+    let acl = [vec![2, 0, 0, 0], owner, entry(0x02, 0, 2001), group, mask, others].concat();
+    match setxattr(home.path().join("denied"), ACL, &acl, XattrFlags::empty()) {
+        // This file system has no ACLs, or the tests themselves run in such a namespace.
+        Err(Errno::NOTSUP | Errno::INVAL) => return,
+        result => result.unwrap(),
+    }
+
+    shell(
+        "for name in plain denied; do unshare --map-root-user configure -a 127.0.0.9 --client-config $name; done",
+    );
+
+    let mode = |name| home.path().join(name).metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!(["plain", "plain.bak", "denied", "denied.bak"].map(mode), [0o644, 0o644, 0o644, 0o600]);
+    assert_eq!(getxattr(home.path().join("denied"), ACL, &mut [0; 64]), Ok(acl.len()));
+}
