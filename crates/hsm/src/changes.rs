@@ -54,7 +54,9 @@ impl Hsm {
         let mut changes = BTreeSet::new();
         let ids: BTreeSet<_> = self.users.keys().chain(before.users.keys()).collect();
         for id in ids {
-            changes.extend(of_user(before.users.get(id), self.users.get(id)));
+            let (old, new) = (before.users.get(id), self.users.get(id));
+            changes.extend(of_user(old, new));
+            changes.extend(old.zip(new).and_then(|(old, new)| lost_second_factor(old, new)));
         }
         // A key can also lose a user whom this HSM lacks, which only the key's record shows.
         let is_changed = |handle: &KeyHandle| {
@@ -178,7 +180,10 @@ fn of_user(old: Option<&User>, new: Option<&User>) -> Option<Change> {
             let aspects = [
                 (old.user_type != new.user_type, "type"),
                 (old.password != new.password, "password"),
-                (old.quorum_key != new.quorum_key, "registered key"),
+                (
+                    old.quorum_key != new.quorum_key && lost_second_factor(old, new).is_none(),
+                    "registered key",
+                ),
                 (!old.is_locked_out() && new.is_locked_out(), "locked out"),
                 (old.is_locked_out() && !new.is_locked_out(), "unlocked"),
             ];
@@ -188,6 +193,16 @@ fn of_user(old: Option<&User>, new: Option<&User>) -> Option<Change> {
         (None, new) => (Action::Created, new?, String::new()),
     };
     Some(Change { action, subject: Subject::User(user.name.as_str().to_owned(), user.user_type), detail })
+}
+
+/// Returns the change of a user who has had a second factor, and has no key any more. Only whoever holds the key could
+/// register it again.
+fn lost_second_factor(old: &User, new: &User) -> Option<Change> {
+    (old.has_second_factor() && new.quorum_key.is_none()).then(|| Change {
+        action: Action::ChangedForGood,
+        subject: Subject::User(new.name.as_str().to_owned(), new.user_type),
+        detail: "loses the second factor, and the key for approvals".to_owned(),
+    })
 }
 
 fn of_certificate(

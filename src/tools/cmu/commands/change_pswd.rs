@@ -11,6 +11,7 @@ use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Row, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
+use crate::ui::sanitize::shown;
 use protocol::second_factor::{GetDigest, Purpose};
 use protocol::user::{self, ListUsers, UserRow, UserType};
 
@@ -71,6 +72,9 @@ impl ChangePswd {
 
         let password = password.read_new(session, "Enter new password: ", "Re-enter new password: ")?;
         check_password(session.console, &password)?;
+        if second_factor.is_none() {
+            advise_of_second_factor(session, user_type, &name);
+        }
         confirm_with_banner(session)?;
 
         session.result.record_user_effect(Effect::PasswordChanged, user_type, &name, &password);
@@ -125,6 +129,18 @@ impl ChangePswd {
             note_second_factor(session, user, second_factor.as_ref().map(AuthFile::words));
         }
         result
+    }
+}
+
+/// If the user has a second factor on a server in scope, says that a change without `-2fa` removes it.
+fn advise_of_second_factor(session: &mut Session<'_>, user_type: UserType, name: &str) {
+    let lists = session.replies_without_fault_count(&session.scope(), ListUsers);
+    let is_named = |user: &&UserRow| user.user_type == user_type && user.name.eq_ignore_ascii_case(name);
+    if lists.iter().flat_map(|(_, users)| users).filter(is_named).any(|user| user.second_factor) {
+        session.console.advise(&format!(
+            "Without -2fa, this removes the second factor of {user_type} {}, and with it the key for approvals",
+            shown(name)
+        ));
     }
 }
 
