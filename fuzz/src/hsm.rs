@@ -164,7 +164,7 @@ fn same(one: &protocol::user::UserRow, other: &protocol::user::UserRow) -> bool 
 }
 
 fn env<'a>(now: u64, worked: Option<&'a WorkOutput>, stamper: &'a Stamper) -> Env<'a> {
-    static TERMS: Terms = Terms { keys: Vec::new(), reservation: None, context: None };
+    static TERMS: Terms = Terms { keys: Vec::new(), reservation: None, context: None, only_reads: false };
     Env {
         now,
         members: &[],

@@ -222,7 +222,11 @@ impl Sites {
     ) -> Result<ToolSession<'a>, RunnerError> {
         let runtime = Rc::new(Builder::new_current_thread().enable_all().build()?);
         let Environment { arguments, interrupt, .. } = &self.environment;
-        let cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
+        let mut cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
+        let only_reads = self.guard.policy().only_reads;
+        if only_reads {
+            cluster.only_read();
+        }
 
         Ok(match tool {
             Tool::Cmu => {
@@ -254,6 +258,9 @@ impl Sites {
                 session.directives = Arc::clone(&self.environment.directives);
                 session.outlives_run = self.environment.lifetime.outlives_run();
                 session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
+                if only_reads {
+                    session.only_read();
+                }
                 if options.unreachable == Unreachable::GoOn {
                     session.coverage = Coverage::Reachable;
                 }

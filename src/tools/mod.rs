@@ -13,6 +13,7 @@ pub(crate) mod command_log;
 pub(crate) mod grammar;
 mod intent;
 pub(crate) mod kmu;
+mod last_try;
 mod lines;
 mod masked;
 mod options;

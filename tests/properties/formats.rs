@@ -429,9 +429,10 @@ fn hex(message: &impl Serialize) -> String {
 #[test]
 fn terms_follow_their_call() {
     let keys = vec![KeyRef { handle: KeyHandle(6), identity: [7; 16] }];
-    let terms = Terms { keys, reservation: Some(Reservation::Release), context: None };
+    let terms = Terms { keys, reservation: Some(Reservation::Release), context: None, only_reads: true };
     let frame = bytes(&format!("004302{}", hex(&terms)));
-    assert_eq!(hex(&terms), format!("0106{}010200", "07".repeat(16)));
+    // Terms are never stored. Protocol version 16 has appended the last byte.
+    assert_eq!(hex(&terms), format!("0106{}010200", "07".repeat(16)) + "01");
     let (call, read) = wire::frame::decode_call(&frame).unwrap();
     assert_eq!((call.request.name(), read), ("SearchKeys", terms));
 }

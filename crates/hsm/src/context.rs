@@ -93,6 +93,12 @@ impl Context<'_> {
         }
         let refused = |refusal| vec![BatchItem { key: None, refusal: Some(refusal) }];
         let (verdict, mut events, items) = match self.evaluate_commit(request) {
+            Ok(accepted)
+                if self.env.terms.only_reads && accepted.events.iter().any(Event::changes_contents) =>
+            {
+                let refusal = Refusal::CallerOnlyReads;
+                (Verdict::Refused(refusal), Vec::new(), refused(refusal))
+            }
             Ok(Accepted { reply, events, key, batch }) => {
                 let items = batch.unwrap_or_else(|| vec![BatchItem { key, refusal: None }]);
                 (Verdict::Reply(reply), events, items)

@@ -46,6 +46,11 @@ impl Event {
         )
     }
 
+    /// Returns whether an event of a rule stores more than that a session has logged in or out.
+    pub(super) fn changes_contents(&self) -> bool {
+        self.is_lasting() && !matches!(self, Self::LoggedIn { .. } | Self::LoggedOut(_))
+    }
+
     /// Returns the existing key that the event changes or deletes.
     fn changed_key(&self) -> Option<KeyHandle> {
         let (Self::KeyDeleted(handle)

@@ -29,10 +29,10 @@ use protocol::stored_certificate::CertificateId;
 use protocol::user::UserId;
 
 /// The current format of the events of one decision. Appending a variant to [`Event`](crate::Event) raises it.
-pub const EVENTS: u8 = 6;
+pub const EVENTS: u8 = 7;
 
 /// The current format of a snapshot, which is an [`Hsm`] and a list of tagged sections.
-pub const SNAPSHOT: u8 = 12;
+pub const SNAPSHOT: u8 = 13;
 
 /// A section of a snapshot. If a section is missing, that part of the HSM keeps its default. So the same code reads the
 /// snapshots from before and after a new section was added.

@@ -76,6 +76,8 @@ pub struct Terms {
     /// What the dry run has seen, in the commit of a change that [has a context](Request::has_context). Without it,
     /// the HSM uses what it sees itself.
     pub context: Option<ChangeContext>,
+    /// The call fails with [`Refusal::CallerOnlyReads`] if the HSM would store anything but a login and audit records.
+    pub only_reads: bool,
 }
 
 /// What a call does with the reservation of a [`Resource`].

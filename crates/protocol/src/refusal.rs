@@ -256,6 +256,10 @@ refusals! {
     DeletionIsOlder = 0x1005d, "HSM Error: This user or key is newer than its deletion on the source";
     /// The HSM needs approvals for user management, so one CO may not repeat the deletions of another HSM.
     DeletionNeedsQuorum = 0x1005e, "HSM Error: With a quorum for user management, one CO cannot repeat a deletion";
+    /// The caller has declared that it only reads, but this use of a key would be stored. For example, the first wrapping
+    /// of a key that protects other keys marks its value.
+    CallerOnlyReads = 0x1005f, "HSM Error: This would mark the key for good, but this run only reads; pass --rehearse",
+        logged as "HSM Error: This would mark the key, but the caller only reads";
 }
 
 impl Refusal {

@@ -11,12 +11,13 @@ use super::user_name::NameParser;
 use super::{Command, password, token_file};
 use crate::signing::cli_file::DigestFile;
 use crate::tools::advice::{nearest_to_lockout, tries_left, unlock_keeping_password};
-use crate::tools::outcome::Effect;
+use crate::tools::last_try;
+use crate::tools::outcome::{Effect, ErrorKind};
 use crate::ui;
 use crate::ui::sanitize::shown;
 use client::{Connection, Error};
 use protocol::second_factor::{Purpose, SignedDigests};
-use protocol::user::{ListUsers, UserType};
+use protocol::user::{ListUsers, UserRow, UserType};
 use protocol::{Refusal, Secret, session};
 
 /// The role of a user on the command line.
@@ -187,6 +188,12 @@ pub(super) fn log_in(
     if password.expose().is_empty() {
         return Err(CliError::new("No password was given"));
     }
+    if session.cluster().only_reads() {
+        last_try::spare(&user_lists(session)?, user_type, name).map_err(|reason| {
+            session.result.fail(ErrorKind::Withheld, &format!("login failed: {reason}"));
+            CliError(reason)
+        })?;
+    }
     let login = session::Login { user_type, name: name.to_owned(), password, second_factor };
     let logged_in = session.wait(async |cluster| cluster.log_in(login).await);
     if let (Err(Error::Refused(_)), Some(variables)) = (&logged_in, variables) {
@@ -201,13 +208,20 @@ pub(super) fn log_in(
 /// Shows a hint with the number of login attempts that the user has left. If none is left, the hint names
 /// `hsmd unlock`, because the error itself names only the remedy of an admin.
 fn advise_of_lockout(session: &mut Session<'_>, user_type: UserType, name: &str) {
-    let replies = session.send_to_all(ListUsers).unwrap_or_default();
-    let users_by_hsm: Vec<_> = replies.into_iter().map(|(_, users)| users).collect();
+    let users_by_hsm = user_lists(session).unwrap_or_default();
+    if session.cluster().only_reads() {
+        last_try::report_countdown(&users_by_hsm, user_type, name);
+    }
     let Some((_, user)) = nearest_to_lockout(&users_by_hsm, user_type, name) else { return };
     let who = format!("{} {}", role(user_type), shown(name));
     let advice =
         tries_left(user, &who).unwrap_or_else(|| unlock_keeping_password(user_type, name, "password"));
     session.console.hint(&advice);
+}
+
+/// Returns the users of each HSM that responds.
+fn user_lists(session: &mut Session<'_>) -> Result<Vec<Vec<UserRow>>, CliError> {
+    Ok(session.send_to_all(ListUsers)?.into_iter().map(|(_, users)| users).collect())
 }
 
 pub(super) fn log_out(session: &mut Session<'_>) -> CliResult {

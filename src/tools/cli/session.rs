@@ -139,6 +139,13 @@ impl<'a> Session<'a> {
         }
     }
 
+    /// Has the HSMs of all clusters refuse whatever they would store.
+    pub(crate) fn only_read(&mut self) {
+        for entry in [&mut self.current].into_iter().chain(&mut self.others) {
+            entry.cluster.only_read();
+        }
+    }
+
     fn ids(&self) -> Vec<&str> {
         let entries = [&self.current].into_iter().chain(&self.others);
         let mut ids: Vec<_> =

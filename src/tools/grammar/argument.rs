@@ -23,8 +23,18 @@ pub struct Argument {
     pub instead: &'static [Self],
     /// For a key's argument, the key that it takes if its value is the label of a pair.
     pub(crate) of_pair: KeyOfPair,
-    /// Whether a command that is given this argument deletes, whatever its intent is otherwise.
-    pub(crate) deletes: bool,
+    /// What the argument makes of its command's intent.
+    pub(crate) influence: Influence,
+}
+
+/// What an argument makes of its command's [`Intent`](crate::tools::Intent).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Influence {
+    None,
+    /// A command that is given the argument deletes.
+    Deletes,
+    /// A command only reads if the argument is this number.
+    ReadsAt(u32),
 }
 
 /// The kind of an argument's value, which determines completion and redaction.
@@ -94,7 +104,7 @@ impl Argument {
             help: "",
             instead: &[],
             of_pair,
-            deletes: false,
+            influence: Influence::None,
         }
     }
 
@@ -141,7 +151,12 @@ impl Argument {
 
     /// Declares that the argument makes its command delete keys or users.
     pub(crate) const fn deleting(self) -> Self {
-        Self { deletes: true, ..self }
+        Self { influence: Influence::Deletes, ..self }
+    }
+
+    /// Declares that the command changes nothing if the argument is this number.
+    pub(crate) const fn reading_at(self, number: u32) -> Self {
+        Self { influence: Influence::ReadsAt(number), ..self }
     }
 
     /// Sets the alternatives that may be given instead.

@@ -31,6 +31,8 @@ pub(crate) use unknown::is_like_secret;
 
 use super::passwords::PIN_AS_NAME;
 use super::{Intent, Successor};
+use crate::ui::hex::parse_number;
+use argument::Influence;
 use protocol::quorum::Service;
 use protocol::user::name_in_pin;
 use protocol::{Access, Operation};
@@ -138,10 +140,18 @@ impl<A: ?Sized> Command<A> {
 
     /// Returns what the command does with these arguments, which need not be valid.
     pub(crate) fn intent_with(&self, arguments: &str) -> Intent {
-        let is_given =
-            |argument: &Argument| arguments.split_ascii_whitespace().any(|word| argument.flag == Some(word));
-        let deletes = self.arguments.iter().any(|argument| argument.deletes && is_given(argument));
-        if deletes { Intent::Delete } else { self.intent }
+        for argument in self.arguments {
+            let mut words = arguments.split_ascii_whitespace();
+            let is_given = words.any(|word| argument.flag == Some(word));
+            match argument.influence {
+                Influence::Deletes if is_given => return Intent::Delete,
+                Influence::ReadsAt(number) if words.next().and_then(parse_number) == Some(number) => {
+                    return Intent::Read;
+                }
+                Influence::None | Influence::Deletes | Influence::ReadsAt(_) => {}
+            }
+        }
+        self.intent
     }
 
     /// Returns whether the command works only in the console's server mode.

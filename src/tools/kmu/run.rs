@@ -59,8 +59,9 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
         return Outcome::Done;
     }
 
-    session.result.bearing = command.intent.bearing();
-    match (action, restrictions.permit(command.intent.step())) {
+    let intent = command.intent_with(arguments);
+    session.result.bearing = intent.bearing();
+    match (action, restrictions.permit(intent.step())) {
         (Ok(action), Ok(permit)) => {
             session.cluster.set_permit(permit);
             return run_action(session, command, arguments, action);

@@ -6,6 +6,7 @@ mod attribute;
 mod certificate;
 mod hsm_info;
 mod key_source;
+mod last_try;
 mod lookup;
 mod names;
 mod output_file;

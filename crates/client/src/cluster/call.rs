@@ -70,6 +70,18 @@ impl Cluster {
         self.permit = permit;
     }
 
+    /// Has the HSMs refuse every further request for which they would store more than a login and audit records. A
+    /// [`Permit`] cannot ensure that, because only an HSM knows whether a use of a key leaves a mark.
+    pub fn only_read(&mut self) {
+        self.only_reads = true;
+    }
+
+    /// Returns whether [`only_read`](Self::only_read) has been called.
+    #[must_use]
+    pub fn only_reads(&self) -> bool {
+        self.only_reads
+    }
+
     /// Sends each of these servers its own request, concurrently. The servers count as not connected until the results
     /// are passed to [`finish`](Self::finish).
     pub fn start<O: Operation>(
@@ -103,7 +115,7 @@ impl Cluster {
         let reservation = reservation.or(needs_flag.then_some(Reservation::Retake));
 
         let context = request.context.as_ref().filter(|_| K::IS_COMMIT).and_then(OnceLock::get).cloned();
-        let terms = Terms { keys: request.keys.clone(), reservation, context };
+        let terms = Terms { keys: request.keys.clone(), reservation, context, only_reads: self.only_reads };
         let variant = request.for_server(number);
         let call = if K::IS_COMMIT { variant.commit.clone() } else { variant.dry_run.clone() };
         let login = request.login.clone();

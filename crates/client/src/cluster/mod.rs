@@ -141,6 +141,8 @@ pub struct Cluster {
     pub(crate) is_uncounted: bool,
     /// Whether requests may change the HSMs.
     permit: Permit,
+    /// See [`only_read`](Self::only_read).
+    only_reads: bool,
 }
 
 /// The outcome of reconnecting to a server.
@@ -177,6 +179,7 @@ impl Cluster {
             are_servers_pinned: false,
             is_uncounted: false,
             permit: Permit::Change,
+            only_reads: false,
         }
     }
 

@@ -140,6 +140,17 @@ impl Connection {
         self.cluster.set_permit(permit);
     }
 
+    /// Has the HSMs refuse whatever they would store, as [`Cluster::only_read`] describes.
+    pub fn only_read(&mut self) {
+        self.cluster.only_read();
+    }
+
+    /// Returns whether [`only_read`](Self::only_read) has been called.
+    #[must_use]
+    pub fn only_reads(&self) -> bool {
+        self.cluster.only_reads()
+    }
+
     /// Returns a live view of the HSMs that are being waited for.
     #[must_use]
     pub fn pending(&self) -> PendingServers {

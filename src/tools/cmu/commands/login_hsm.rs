@@ -5,13 +5,13 @@ use crate::tools::cmu::advice::refused_login::note_login;
 use crate::tools::cmu::advice::second_factors::note_second_factor;
 use crate::tools::cmu::arguments::rules::check_known_type;
 use crate::tools::cmu::credentials::{self, Credentials};
-use crate::tools::cmu::fan_out::read::{print_responses, send_to_all, success_formatter};
+use crate::tools::cmu::fan_out::read::{print_responses, success_formatter};
 use crate::tools::cmu::fan_out::report::Responses;
 use crate::tools::cmu::second_factor::AuthFile;
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor, SyntaxCheck};
 use crate::tools::grammar::Permission;
 use crate::tools::outcome::Effect;
-use client::cluster::{LoggedInUser, ServerError};
+use client::cluster::{LoggedInUser, PreparedRequest, ServerError};
 use protocol::second_factor::{GetDigest, Purpose, SignedDigests};
 use protocol::session::Login;
 use protocol::user::UserType;
@@ -51,6 +51,9 @@ impl Action for LoginHsm {
         let Credentials { type_word, name, password, second_factor: auth_file } = self.0;
         let password = password.read(session, "Enter password: ")?;
         let user_type = UserType::parse(&type_word);
+        let scope = session.scope();
+        session.reconnect(&scope);
+        session.spare_last_try(&scope, user_type, &name).map_err(Stop::failed)?;
         let second_factor = match &auth_file {
             None => None,
             Some(file) => Some(sign_digests(session, file, user_type, &name)?),
@@ -59,7 +62,9 @@ impl Action for LoginHsm {
         session.result.record_user_effect(Effect::LoggedIn, user_type, &name, &password);
         let login = Login { user_type, name, password, second_factor };
         let success = success_formatter(session, COMMAND.name);
-        let responses = send_to_all(session, login.clone())?;
+        let results = session.execute(&scope, &PreparedRequest::new(login.clone())?);
+        let responses: Responses<()> = scope.into_iter().zip(results).collect();
+        session.count_down_tries(&responses, user_type, &login.name);
 
         // If the login was refused, warn of any whitespace or quotation marks around the password.
         client::login::warn_if_refused(&login.password, &responses);
@@ -108,7 +113,9 @@ fn sign_digests(
     name: &str,
 ) -> Result<SignedDigests, Stop> {
     let scope = session.scope();
-    session.reconnect(&scope);
     let digest_request = GetDigest { purpose: Purpose::Login, user_type, name: name.to_owned() };
-    file.sign(session, COMMAND.name, &scope, digest_request, AuthData::signed_so_far)
+    let signed = file.sign(session, COMMAND.name, &scope, digest_request, AuthData::signed_so_far)?;
+    // An HSM may have closed the connection while the operator was signing.
+    session.reconnect(&scope);
+    Ok(signed)
 }

@@ -22,7 +22,8 @@ use protocol::wrapping::WrapMechanism;
 
 pub(super) static COMMAND: Command = Command {
     name: "aesWrapUnwrap",
-    intent: Intent::Read,
+    // The HSMs record that the key has encrypted data, after which it cannot simply be trusted.
+    intent: Intent::Change,
     arguments: &[MODE, FILE, WRAPPING, IV, OUT],
     summary: "Does NIST AES Wrap/Unwrap",
     description: "\
@@ -44,7 +45,8 @@ under it, use imSymKey or importPrivateKey.",
     },
 };
 
-const MODE: Argument = Argument::flag("-m", "1 or 0", Kind::Number, "Mode").help("1 = wrap, 0 = unwrap");
+const MODE: Argument =
+    Argument::flag("-m", "1 or 0", Kind::Number, "Mode").help("1 = wrap, 0 = unwrap").reading_at(0);
 const FILE: Argument = Argument::flag("-f", "file", Kind::File, "File name")
     .help("file to wrap (less than 4096 bytes) or unwrap");
 const WRAPPING: Argument = Argument::flag("-w", "wrapping-key-handle", Kind::Handle, "wrapping key handle")

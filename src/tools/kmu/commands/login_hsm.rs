@@ -89,11 +89,16 @@ impl Action for LoginHsm {
                 Input::Interrupted | Input::Ended => return Err(Stop::NoAnswer),
             },
         };
+        let node_numbers = session.node_numbers();
+        session
+            .spare_last_try(&node_numbers, self.user_type, &self.name)
+            .map_err(|reason| Stop::failed(line(&format!("Error: {reason}"))))?;
         // This record of the login is discarded if the command fails.
         session.result.record_user_effect(Effect::LoggedIn, self.user_type, &self.name, &password);
-        let login = Login { user_type: self.user_type, name: self.name, password, second_factor: None };
-        let node_numbers = session.node_numbers();
+        let login =
+            Login { user_type: self.user_type, name: self.name.clone(), password, second_factor: None };
         let responses = session.call_client(&node_numbers, async |cluster| log_in(cluster, login).await);
+        session.count_down_tries(&responses, self.user_type, &self.name);
         session.build.finish(CALL, login_code(&responses), &states(&responses))
     }
 }
