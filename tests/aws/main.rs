@@ -72,7 +72,9 @@ fn the_guides_recovery_runs_with_the_aws_command_line() {
     let dir = tempfile::tempdir().unwrap();
     let programs = testutils::built::directory();
     let path = format!("{}:{}", programs.display(), env::var("PATH").unwrap());
-    let output = clean_command("examples/recovery/with-aws.sh")
+    // The manual's test runs the script by itself. Under `hsmd exec`, the clients must reach the HSMs that it creates.
+    let output = clean_command(programs.join("hsmd"))
+        .args(["exec", "--", "examples/recovery/with-aws.sh"])
         .arg(dir.path().join("recovery"))
         .env("PATH", path)
         .env("SERVICE", format!("127.0.0.1:{}", unused_port()))

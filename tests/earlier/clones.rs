@@ -87,7 +87,7 @@ fn a_copied_certificate_is_still_on_the_clone_and_a_removed_one_is_not() {
 fn a_backup_with_copied_certificates_is_restored_but_none_that_a_rehearsal_has_made() {
     let fixture = Fixture::of(CERTIFICATES);
     let restore = |backup: &str| {
-        let (new, backup) = (fixture.path("new"), fixture.path(backup));
+        let [new, backup] = ["new", backup].map(|name| fixture.path(name));
         run(&mut hsmd(&["cluster", "init", utf8(&new), "--from-backup", utf8(&backup)]), "")
     };
 

@@ -54,7 +54,8 @@ impl Hsm {
         let mut changes = BTreeSet::new();
         let ids: BTreeSet<_> = self.users.keys().chain(before.users.keys()).collect();
         for id in ids {
-            let (old, new) = (before.users.get(id), self.users.get(id));
+            let old = before.users.get(id);
+            let new = self.users.get(id);
             changes.extend(of_user(old, new));
             changes.extend(old.zip(new).and_then(|(old, new)| lost_second_factor(old, new)));
         }

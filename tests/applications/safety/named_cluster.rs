@@ -78,3 +78,45 @@ fn other_ways_to_name_a_cluster_still_work() {
     needs!("jq");
     on_lasting_cluster(3, &format!("{REFUSED}\n{script}"));
 }
+
+#[test]
+fn under_exec_no_library_reaches_a_lasting_cluster() {
+    needs!("pkcs11-tool");
+    let script = r#"kmu genSymKey -t 31 -s 32 -l key
+        lasting='env CLOUDHSM_CONFIG_FILENAME=prod/cloudhsm-pkcs11.cfg CLOUDHSM_PIN=alice:crypto12'
+        delete="pkcs11-tool --module $LIBRARY --login --pin alice:crypto12 --delete-object --type secrkey --label key"
+        generate='OPENSSL_ENGINES=$CLOUDHSM_OPENSSL_DIR openssl genrsa -engine cloudhsm -out reference.pem 2048'
+        hsmd audit prod > before
+        fails hsmd exec -- $lasting $delete
+        fails hsmd exec -- env -i PATH="$PATH" $lasting $delete
+        ends 1 'outside `hsmd exec`' hsmd exec -- $lasting sh -c "$generate"
+        hsmd audit prod | cmp - before
+
+        hsmd exec -- sh -c "$generate"
+        $lasting $delete"#;
+    on_lasting_cluster(2, script);
+}
+
+#[test]
+fn under_exec_no_configuration_in_java_code_reaches_a_lasting_cluster() {
+    needs!("java", "jq");
+    let script = r#"cat > Login.java << 'END'
+import com.amazonaws.cloudhsm.jce.provider.*;
+class Login {
+    public static void main(String[] address) throws Exception {
+        var server = CloudHsmServer.builder().withHostIP(address[0]).withPort(Integer.parseInt(address[1])).build();
+        var cluster = CloudHsmCluster.builder().withClusterUniqueIdentifier("prod").withServer(server)
+            .withHsmCAFilePath("prod/customerCA.crt").build();
+        new CloudHsmProvider(CloudHsmProviderConfig.builder().withCluster(cluster).build());
+    }
+}
+END
+        export HSM_USER=alice HSM_PASSWORD=crypto12 CLASSPATH=$("$PROJECT/tests/applications/jar.sh" | tail -n 1):.
+        address=$(jq -r '.servers[0] | "\(.hostname) \(.port)"' prod/cloudhsm_mgmt_util.cfg)
+        javac Login.java
+        hsmd audit prod > before
+        ends 1 'outside `hsmd exec`' hsmd exec -- java Login $address
+        hsmd audit prod | cmp - before
+        java Login $address"#;
+    on_lasting_cluster(1, script);
+}

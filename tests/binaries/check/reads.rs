@@ -23,8 +23,6 @@ compareHSM
 enable_e2e
 loginHSM CO admin -env PW
 findAllKeys 3 1
-getAttribute 6 512
-getCert certificate 4
 getClusterInfo
 getHSMInfo
 getMValue 3
@@ -34,9 +32,11 @@ listKeys
 listTokens
 listUsers
 server 0
+getCert certificate 4
 exit
 logoutHSM
 loginHSM CU alice -env PW
+getAttribute 6 512
 getKeyInfo -k 6
 quit
 ";
@@ -179,17 +179,22 @@ fn record_encrypts_nothing_on_a_lasting_cluster_but_decrypts_and_encrypts_elsewh
     assert!(stored(&lasting) != before);
 }
 
-/// The private half of a trusted pair can decrypt wrapped keys. Its first wrapping marks its value.
+/// A key that a trusted pair has unwrapped by plain OAEP may protect other keys. Its first wrapping marks its value.
 #[test]
 fn a_wrapping_that_would_mark_a_key_is_refused_until_it_has_been_done_for_real() {
     let lasting = with_keys();
     lasting.play(FILE, &format!("{OFFICER}setAttribute 7 134 1\nsetAttribute 9 134 1\n")).with_code(0);
+    let transfer = "genSymKey -t 31 -s 32 -l moved
+        wrapKey -k 13 -w 9 -out moved -m 8 -t 3
+        deleteKey -k 13
+        unWrapKey -f moved -w 10 -m 8 -t 3\n";
+    lasting.play(FILE, &format!("{KMU}{transfer}")).with_code(0);
     let before = stored(&lasting);
     let record =
         "CLOUDHSM_PIN=alice:$PW CLOUDHSM_ROLE=crypto-user cloudhsm_mgmt_util record --config cluster script";
-    let by_key_tool = format!("{KMU}wrapKey -k 10 -w 7 -out wrapped -m 4\n");
+    let by_key_tool = format!("{KMU}wrapKey -k moved -w 7 -out wrapped -m 4\n");
     let by_cli = "#! tool cloudhsm-cli
-        key wrap aes-pkcs5-pad --payload-filter key-reference=0xa --wrapping-filter attr.label=kek\n";
+        key wrap aes-pkcs5-pad --payload-filter attr.label=moved --wrapping-filter attr.label=kek\n";
 
     for script in [&by_key_tool, by_cli] {
         assert_logged(&lasting.play(record, script).with_code(1), "this run only reads; pass --rehearse");

@@ -139,7 +139,7 @@ fn a_rehearsed_program_leaves_the_input_that_the_real_one_leaves() {
     assert_same(&cluster, "cloudhsm_mgmt_util cluster", "-c listUsers");
     // A tool that does not start leaves its script to the next one.
     cluster.stop(1);
-    let left = feed(&cluster, "cloudhsm_mgmt_util cluster --rehearse > /dev/null; cat", "listUsers\n");
+    let left = feed(&cluster, "cloudhsm_mgmt_util cluster --rehearse > /dev/null || cat", "listUsers\n");
     assert_eq!(left.stdout, "listUsers\n");
 }
 
