@@ -36,7 +36,8 @@ use crate::ui::{self, Console, Output, Verbosity};
 #[command(group = clap::ArgGroup::new("kind").arg("hsm_type").requires("development"))]
 #[command(mut_args = super::help::for_other_tools(&["yes", "on_refusal", "kmu_build", "minimum_nodes"]))]
 #[command(mut_arg("on_error", |option| option.global(true)))]
-// A global option can conflict only with options that every subcommand has. `run` refuses this one beside `--dev`.
+// Remove the conflict with `--dev`, because a global option may conflict only with options that every subcommand has.
+// `run` refuses that combination instead.
 #[command(mut_arg("rehearse", |option| option.global(true).conflicts_with(clap::builder::Resettable::Reset)))]
 struct Arguments {
     /// The configuration file, or a cluster's directory [default: $CLOUDHSM_CONFIG_FILENAME, or /opt/cloudhsm/etc/cloudhsm-cli.cfg]

@@ -48,7 +48,7 @@ pub(super) struct RehearsalArguments {
 
 impl RehearsalArguments {
     /// Starts the rehearsal, if one is asked for. A backup among `configs` is replaced by a configuration for its
-    /// cluster. `config_in` returns the tool's configuration file in a cluster's directory, and any file as it is.
+    /// cluster. `config_in` returns the tool's configuration file in a cluster's directory.
     pub(super) fn start(
         &self,
         configs: &mut [PathBuf],
@@ -61,9 +61,10 @@ impl RehearsalArguments {
             return Err(RehearsalError::NoCluster);
         }
 
+        let named = configs.to_vec();
         let rehearsal = Rehearsal::start(configs)?;
-        for config in configs {
-            *config = config_in(config);
+        for (unpacked, _) in configs.iter_mut().zip(named).filter(|(config, named)| *config != named) {
+            *unpacked = config_in(unpacked);
         }
         Ok(Some(rehearsal))
     }

@@ -26,8 +26,8 @@ pub enum RunnerError {
     #[error("a fault needs a test cluster, or --rehearse, which injects it into a copy of this cluster{0}")]
     NoFaults(String),
     #[error(
-        "--dev-dir keeps its data, so this loss would be for good\nTo try it on a copy, pass `DIR --rehearse` in place \
-         of `--dev-dir DIR`. If the loss is meant, put its directive into the file of --setup."
+        "--dev-dir keeps its data, so this loss would be for good\nTo try it on a copy, pass --rehearse, and \
+         give the directory as the configuration in place of --dev-dir. If the loss is meant, put its directive into the file of --setup."
     )]
     LastingLoss,
     #[error("this run would be real; pass --rehearse, or remove this line")]

@@ -23,8 +23,8 @@ For every new connection:
 For one request, followed by `after COUNT`, the number of requests that are served first:
   dies | hangs up | hangs up on a call | loses an answer | stalls | trickles | gives another token
   sends garbage | sends half an answer | sends too much | sends another answer
-`lacks` removes data, also under --dev-dir. No `is back` or restart undoes it:
-a lost key or user returns only from another HSM.";
+`lacks` removes data, so under --dev-dir only a setup may have it. No `is back`
+or restart undoes it: a lost key or user returns only from another HSM.";
 
 /// The width to which help is wrapped.
 const COLUMNS: usize = 80;

@@ -225,7 +225,7 @@ impl Sites {
         let mut cluster = Cluster::new(self.dials(tool, site)?, options.limits, interrupt.clone());
         let only_reads = self.guard.policy().only_reads;
         if only_reads {
-            cluster.only_read();
+            cluster.restrict_to_reads();
         }
 
         Ok(match tool {
@@ -259,7 +259,7 @@ impl Sites {
                 session.outlives_run = self.environment.lifetime.outlives_run();
                 session.clusters_with_port_2223.clone_from(&self.environment.clusters_with_port_2223);
                 if only_reads {
-                    session.only_read();
+                    session.restrict_to_reads();
                 }
                 if options.unreachable == Unreachable::GoOn {
                     session.coverage = Coverage::Reachable;

@@ -64,7 +64,8 @@ fn reasons(missing: &[&Server]) -> Vec<String> {
 fn advice_for_total_outage(missing: &[&Server], config: Option<&Path>) -> Option<String> {
     let dial = missing.first()?.dial();
     let start = start_advice(&dial, missing.iter().map(|server| server.down_reason()))?;
-    let Some(path) = config else { return Some(start) };
+    // Under `hsmd exec`, `configure` would be refused by the same lasting cluster.
+    let Some(path) = config.filter(|_| dial.exec_run().is_none()) else { return Some(start) };
     let command = update_command(path, "<address of an HSM>", Some(dial.port));
     Some(format!("{start}; if {} is out of date, `{command}` rewrites it", path.display()))
 }

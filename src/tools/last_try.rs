@@ -1,7 +1,8 @@
 //! Keeps `check` and `record` from locking out a user of a lasting cluster.
 //!
 //! They run unattended, and again on every commit, so an outdated password would use up one try after another. A run
-//! that only reads therefore looks at each HSM's count of failed logins first, and leaves the last try to a person.
+//! that only reads therefore looks at each HSM's count of failed logins first, and leaves the last try to a person. An
+//! HSM whose count was not read, or has risen since, refuses that login itself.
 
 use super::advice::{nearest_to_lockout, tries_left};
 use crate::ui;
@@ -16,7 +17,7 @@ pub(super) fn spare(hsms: &[Vec<UserRow>], user_type: UserType, name: &str) -> R
     }
     Err(format!(
         "not sent, because {user_type} {} has 1 try left, which check and record never use; one successful login \
-         outside them resets the count",
+         outside them resets the count, so make sure of the password first",
         shown(name)
     ))
 }

@@ -236,7 +236,8 @@ fn programs_have_the_options(pages: &[Page]) {
     for program in play::PROGRAMS {
         let manual = play::program(program).args(["--generate", "man"]).output().unwrap().stdout;
         let manual = String::from_utf8(manual).unwrap().replace("\\-", "-");
-        for page in pages {
+        // The changelog also names options that are gone.
+        for page in pages.iter().filter(|page| page.path != "CHANGELOG.md") {
             let spans =
                 page.code_spans().into_iter().filter(|span| span.split_whitespace().next() == Some(program));
             for option in spans.flat_map(str::split_whitespace).filter(|word| word.starts_with("--")) {

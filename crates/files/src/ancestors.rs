@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::Read;
-use std::iter::successors;
 use std::os::unix::process::parent_id;
 
 /// The most ancestors that are examined. A reused process ID could otherwise make the search go round in a circle.
@@ -16,9 +15,18 @@ pub(crate) struct Process {
     pub(crate) start: u64,
 }
 
-/// Returns the parent of this process, then the parent's parent, and so on. Without `/proc`, there are none.
-pub(crate) fn ancestors() -> impl Iterator<Item = Process> {
-    successors(Process::read(parent_id()), |process| Process::read(process.parent)).take(MAX_ANCESTORS)
+/// Asks `examine` about the parent of this process, then about the parent's parent, and so on, and returns its first
+/// finding. Without `/proc`, there are no ancestors.
+pub(crate) fn find_in_ancestors<T>(examine: impl Fn(&Process) -> Option<T>) -> Option<T> {
+    let mut id = parent_id();
+    for _ in 0..MAX_ANCESTORS {
+        let ancestor = Process::read(id)?;
+        if let Some(finding) = examine(&ancestor) {
+            return Some(finding);
+        }
+        id = ancestor.parent;
+    }
+    None
 }
 
 impl Process {

@@ -14,7 +14,7 @@ use std::{env, process, thread};
 
 use serde::{Deserialize, Serialize};
 
-use crate::ancestors::{Process, ancestors};
+use crate::ancestors::{Process, find_in_ancestors};
 use crate::layout::{CLUSTER_VARIABLE, REPORT_FILE};
 use crate::{creation_time, limit};
 
@@ -28,8 +28,8 @@ static HAS_NO_ANCESTOR: AtomicBool = AtomicBool::new(false);
 /// One run of `hsmd exec`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ExecRun {
-    /// The directory of the test cluster, which only the user of `hsmd exec` can read. An ancestor does not tell a name
-    /// that is not valid text.
+    /// The directory of the test cluster, which only the user of `hsmd exec` can read. It is `None` if the run was
+    /// recognized by an ancestor that did not respond, or whose directory's path is not UTF-8.
     pub directory: Option<PathBuf>,
     /// When the run has begun, if that is known. The file system's clock is coarser than a program's, so this is the
     /// time of a file, like those with which it is compared.
@@ -54,7 +54,7 @@ impl ExecRun {
         if HAS_NO_ANCESTOR.load(Ordering::Relaxed) {
             return None;
         }
-        let Some(stream) = ancestors().find_map(|ancestor| connect(&ancestor)) else {
+        let Some(stream) = find_in_ancestors(connect) else {
             HAS_NO_ANCESTOR.store(true, Ordering::Relaxed);
             return None;
         };

@@ -75,6 +75,9 @@ impl Decide for Login {
         if user.is_locked_out() {
             return Err(Refusal::UserLockedOut.into());
         }
+        if context.env.terms.only_reads && user.has_one_try_left() {
+            return Err(Refusal::LastTry.into());
+        }
         context.check_second_factor((id, user), self.second_factor.as_ref())?;
         if context.password_matches(&user.password)? {
             Ok(Accepted::with_event(Event::LoggedIn { session: context.caller, user: id }))

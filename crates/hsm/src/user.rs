@@ -66,6 +66,10 @@ impl User {
     pub(super) fn is_locked_out(&self) -> bool {
         self.failures >= LOCKOUT
     }
+
+    pub(super) fn has_one_try_left(&self) -> bool {
+        self.failures == LOCKOUT - 1
+    }
 }
 
 /// A user name: 1 to 31 ASCII letters, digits and `_`, with its case preserved.

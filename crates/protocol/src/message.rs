@@ -77,6 +77,7 @@ pub struct Terms {
     /// the HSM uses what it sees itself.
     pub context: Option<ChangeContext>,
     /// The call fails with [`Refusal::CallerOnlyReads`] if the HSM would store anything but a login and audit records.
+    /// A login that could lock its user out fails with [`Refusal::LastTry`].
     pub only_reads: bool,
 }
 

@@ -260,6 +260,9 @@ refusals! {
     /// of a key that protects other keys marks its value.
     CallerOnlyReads = 0x1005f, "HSM Error: This would mark the key for good, but this run only reads; pass --rehearse",
         logged as "HSM Error: This would mark the key, but the caller only reads";
+    /// The caller has declared that it only reads, and a wrong password would lock the user out. None was checked.
+    LastTry = 0x10060, "HSM Error: This user has 1 try left, which check and record never use; log in once outside them",
+        logged as "HSM Error: This user has 1 try left, and the caller only reads";
 }
 
 impl Refusal {

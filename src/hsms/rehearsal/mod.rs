@@ -55,7 +55,8 @@ struct Copy {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RehearsalError {
     #[error(
-        "--rehearse needs the directory of a lasting cluster, or a backup; in place of --dev-dir DIR, pass DIR"
+        "--rehearse needs the directory of a lasting cluster, or a backup; in place of --dev-dir DIR, pass DIR as \
+         the configuration"
     )]
     NoCluster,
     #[error("--rehearse: {} is not in the directory of a cluster\n{ON_A_BACKUP}", .0.display())]

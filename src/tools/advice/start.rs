@@ -28,8 +28,8 @@ pub(crate) fn start_advice<'r>(dial: &Dial, reasons: impl IntoIterator<Item = &'
     let Owner::File(certificate) = &dial.owner else { return None };
     if is_out_of_test(dial) {
         return Some(
-            "Under `hsmd exec`, name the test cluster, \"$CLOUDHSM_CLUSTER_DIR\"; run a step for a lasting cluster \
-             outside `hsmd exec`"
+            "Under `hsmd exec`, name the test cluster, \"$CLOUDHSM_CLUSTER_DIR\", or start the HSMs that this run has \
+             made; run a step for a lasting cluster outside `hsmd exec`"
                 .to_owned(),
         );
     }

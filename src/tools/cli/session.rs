@@ -140,9 +140,9 @@ impl<'a> Session<'a> {
     }
 
     /// Has the HSMs of all clusters refuse whatever they would store.
-    pub(crate) fn only_read(&mut self) {
+    pub(crate) fn restrict_to_reads(&mut self) {
         for entry in [&mut self.current].into_iter().chain(&mut self.others) {
-            entry.cluster.only_read();
+            entry.cluster.restrict_to_reads();
         }
     }
 

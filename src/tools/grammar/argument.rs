@@ -33,7 +33,7 @@ pub(crate) enum Influence {
     None,
     /// A command that is given the argument deletes.
     Deletes,
-    /// A command only reads if the argument is this number.
+    /// A command that otherwise makes a change is a read if the argument has this number.
     ReadsAt(u32),
 }
 

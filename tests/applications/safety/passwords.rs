@@ -24,7 +24,7 @@ fn a_new_password_that_is_a_slip_is_refused() {
             ends 1 'ends with blanks' co 'changePswd CO admin -fd 3' 3< saved
         done
         printf '# for dave\nsecret12\n' > saved
-        ends 1 'looks like a comment' co 'createUser CU dave -file saved'
+        ends 1 'has several lines' co 'createUser CU dave -file saved'
         ends 1 'looks like a comment' co 'changePswd CO admin -fd 3' 3< saved
         fails grep dave <(co listUsers)
 

@@ -62,3 +62,15 @@ fn one_servers_count_holds_back_the_login_but_not_that_of_a_copy_a_disposable_cl
     check("--disposable a.transcript").with_code(0);
     assert_eq!(failed_logins(&lasting), [0, 0]);
 }
+
+#[test]
+fn a_server_whose_count_is_not_read_keeps_the_last_try_itself() {
+    let lasting = Lasting::new();
+    lasting.0.play(&format!("server 1\n{}", "loginHSM CU alice outdated1\n".repeat(4)));
+    lasting.run("hsmd fault cluster server 1 loses an answer after 0").with_code(0);
+
+    let record =
+        "CLOUDHSM_ROLE=crypto-user CLOUDHSM_PIN=alice:outdated1 cloudhsm_mgmt_util record --config cluster";
+    lasting.play(&format!("{record} script"), "#! tool cloudhsm-cli\nkey list\n").with_code(1);
+    assert_eq!(failed_logins(&lasting), [1, 4]);
+}

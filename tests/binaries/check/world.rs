@@ -292,7 +292,7 @@ fn a_configured_cluster_must_have_the_same_keys() {
         format!("{KEYS}getAttribute -o 6 -a 371 -out kcv\n#! file kcv\n"),
         format!("{KEYS}aesWrapUnwrap -f plain -w 6 -m 1 -out sealed\n"),
     ] {
-        world.check(&["--config", &restored], &record(&drill)).with_code(1);
+        world.check(&["--disposable", "--config", &restored], &record(&drill)).with_code(1);
     }
     let steps = STEPS.iter().filter(|(login, ..)| *login != CONSOLE);
     let generated = "key generate-symmetric aes --label new --key-length-bytes 32 --session\n\

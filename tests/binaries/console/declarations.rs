@@ -10,7 +10,7 @@ use super::lasting::{Lasting, OFFICER, PIPE};
 const CONSOLE_READS: &str = "compareHSM enable_e2e findAllKeys getAttribute getCert getClusterInfo getHSMInfo getKeyInfo \
     getMValue help info listAttributes listKeys listTokens listUsers logoutHSM";
 
-const KEY_TOOL_READS: &str = "aesWrapUnwrap Error2String exSymKey exportPrivateKey exportPubKey \
+const KEY_TOOL_READS: &str = "Error2String exSymKey exportPrivateKey exportPubKey \
     extractMaskedObject findKey findSingleKey genPBEKey getAttribute getCaviumPrivKey getCert getHSMInfo getKeyInfo \
     getLoginFailureCount getPartitionInfo help IsValidKeyHandlefile listAttributes listECCCurveIds listTokens \
     listUsers loginStatus logoutHSM sign verify wrapKey";

@@ -31,7 +31,7 @@ fn the_console_as_a_co() {
         ("info server 0", ""),
         ("getHSMInfo", "2 DescribeHsm"),
         ("createUser CU carol crypto12", "4 CreateUser, 2 RecallPast"),
-        ("changePswd CU carol crypto34", "4 ChangePassword"),
+        ("changePswd CU carol crypto34", "4 ChangePassword, 2 ListUsers"),
         ("deleteUser CU carol", "4 DeleteUser"),
         ("findAllKeys 3 0", "2 ListKeys"),
         ("setAttribute 6 134 0", "4 SetAttribute"),

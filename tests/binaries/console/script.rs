@@ -63,11 +63,12 @@ fn passwords_can_come_from_variables_files_and_descriptors() {
     let cluster = Cluster::activated(1);
     let _daemon = cluster.run();
     let file = cluster.path("password");
-    fs::write(&file, format!("{CANARY}\nnot this line\n")).unwrap();
+    fs::write(&file, format!("{CANARY}\n")).unwrap();
     let file = utf8(&file);
     let login = format!("loginHSM CO admin {CO_PASSWORD}");
     let create = format!("createUser CU alice -file {file}");
     play(&cluster, &["-y", "-c", &login, "-c", &create], "").with_code(0);
+    fs::write(file, format!("{CANARY}\nnot this line\n")).unwrap();
     let sources = [
         "loginHSM CU alice -env CANARY",
         &format!("loginHSM CU alice -file {file}"),

@@ -277,7 +277,9 @@ fn long_options(program: fn(&[&str]) -> Command, words: &[&str]) -> Vec<String> 
     let declared = options.lines().filter_map(|line| {
         let words = line.trim_start();
         let long = if words.starts_with("--") { words } else { words.split_once(", ")?.1 };
-        (words.starts_with('-') && long.starts_with("--")).then_some(&long[2..])
+        // A description is indented further, and may be wrapped before the name of an option.
+        let is_declaration = words.starts_with('-') && !line.starts_with(&" ".repeat(7));
+        (is_declaration && long.starts_with("--")).then_some(&long[2..])
     });
     declared.map(|long| long.split([' ', '[', '=']).next().unwrap().to_owned()).collect()
 }

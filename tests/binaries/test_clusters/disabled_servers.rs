@@ -36,7 +36,7 @@ fn joined_programs_clones_and_faults_skip_a_disabled_server() {
 
     let _host = start_host(&cluster);
     assert_eq!(marks(&cluster, "#! clone 1\n"), ["hsm1", "hsm2", "hsm1"]);
-    assert_eq!(marks(&cluster, "#! server 0 lacks CU hsm1\n"), ["hsm2"]);
+    assert_eq!(marks(&cluster, &in_setup(&cluster, "#! server 0 lacks CU hsm1\n")), ["hsm2"]);
 
     // Another program holds this lock while it checks whether the disabled HSM runs.
     let store = File::open(cluster.path("hsm0").join(STORE)).unwrap();
@@ -74,7 +74,7 @@ fn a_joined_program_skips_a_server_that_was_disabled_after_the_start() {
     let _host = start_host(&cluster);
     disable(&cluster, 1);
     assert_eq!(marks(&cluster, ""), ["hsm0", "hsm2"]);
-    assert_eq!(marks(&cluster, "#! server 1 lacks CU hsm2\n"), ["hsm0"]);
+    assert_eq!(marks(&cluster, &in_setup(&cluster, "#! server 1 lacks CU hsm2\n")), ["hsm0"]);
 }
 
 #[test]
@@ -101,6 +101,13 @@ fn marks(cluster: &Cluster, directives: &str) -> Vec<String> {
     let output = run(&mut on(cluster), &format!("{directives}listUsers\n")).with_code(0).stdout;
     let users = listed_users(&output).concat();
     users.iter().filter_map(|user| Some(user.split_once(" CU ")?.1.to_owned())).collect()
+}
+
+/// Returns a directive that runs a setup with these lines. Only a setup may remove data under `--dev-dir`.
+fn in_setup(cluster: &Cluster, lines: &str) -> String {
+    let file = cluster.scratch_file("setup");
+    std::fs::write(&file, lines).unwrap();
+    format!("#! setup-file {}\n", utf8(&file))
 }
 
 fn disable(cluster: &Cluster, entry: usize) {

@@ -72,11 +72,11 @@ impl Cluster {
 
     /// Has the HSMs refuse every further request for which they would store more than a login and audit records. A
     /// [`Permit`] cannot ensure that, because only an HSM knows whether a use of a key leaves a mark.
-    pub fn only_read(&mut self) {
+    pub fn restrict_to_reads(&mut self) {
         self.only_reads = true;
     }
 
-    /// Returns whether [`only_read`](Self::only_read) has been called.
+    /// Returns whether [`restrict_to_reads`](Self::restrict_to_reads) has been called.
     #[must_use]
     pub fn only_reads(&self) -> bool {
         self.only_reads

@@ -141,7 +141,7 @@ pub struct Cluster {
     pub(crate) is_uncounted: bool,
     /// Whether requests may change the HSMs.
     permit: Permit,
-    /// See [`only_read`](Self::only_read).
+    /// See [`restrict_to_reads`](Self::restrict_to_reads).
     only_reads: bool,
 }
 

@@ -140,12 +140,12 @@ impl Connection {
         self.cluster.set_permit(permit);
     }
 
-    /// Has the HSMs refuse whatever they would store, as [`Cluster::only_read`] describes.
-    pub fn only_read(&mut self) {
-        self.cluster.only_read();
+    /// Has the HSMs refuse whatever they would store, as [`Cluster::restrict_to_reads`] describes.
+    pub fn restrict_to_reads(&mut self) {
+        self.cluster.restrict_to_reads();
     }
 
-    /// Returns whether [`only_read`](Self::only_read) has been called.
+    /// Returns whether [`restrict_to_reads`](Self::restrict_to_reads) has been called.
     #[must_use]
     pub fn only_reads(&self) -> bool {
         self.cluster.only_reads()

@@ -74,7 +74,7 @@ pub(super) fn remedy_for(refusal: Refusal) -> Remedy {
         }
         // The destination lacks a user of the key. `syncKey` itself prints the `syncUser` lines that copy the user.
         R::MaskedOwnerMissing => NoAdvice,
-        R::CallerOnlyReads => NoAdvice,
+        R::CallerOnlyReads | R::LastTry => NoAdvice,
         R::HandleTaken => Remedy::HandleTaken,
         R::CopyIsOlder => Line("Copy in the other direction, or repeat the change there with the quorum's approvals"),
         R::DeletedSincePlan | R::DeletionIsOlder => Line("Compare the servers again: compareHSM"),

@@ -3,17 +3,17 @@
 use super::{CONSOLE, Kept, LOGIN};
 use crate::console::lasting::assert_logged;
 
-const LACKS: &str = "#! server all lacks CU bob\n";
+const DELETE_BOB: &str = "#! setup deleteUser CU bob\n";
 const DELETE_KEY: &str = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\ndeleteKey -k 6\n";
 
 #[test]
 fn a_deleting_directive_runs_only_once_the_command_above_has_succeeded() {
     let kept = Kept::new();
     for lines in [
-        format!("changePswd CU alice -env PW\n{LACKS}y\n"),
+        format!("changePswd CU alice -env PW\n{DELETE_BOB}y\n"),
         // These fail, and the console looks for the answer to its prompt.
-        format!("changePswd CU nobody -env PW\ny\n{LACKS}"),
-        format!("deleteUser CU alice\n{LACKS}"),
+        format!("changePswd CU nobody -env PW\ny\n{DELETE_BOB}"),
+        format!("deleteUser CU alice\n{DELETE_BOB}"),
     ] {
         kept.write("script", &format!("{LOGIN}{lines}"));
         for way in ["-f", "<"] {
@@ -24,11 +24,12 @@ fn a_deleting_directive_runs_only_once_the_command_above_has_succeeded() {
         }
     }
     kept.write("prepare", "listUsers\n");
-    kept.play(&format!("{LOGIN}changePswd CU alice -env PW\n#! setup-file prepare\ny\n{LACKS}")).with_code(1);
+    kept.play(&format!("{LOGIN}changePswd CU alice -env PW\n#! setup-file prepare\ny\n{DELETE_BOB}"))
+        .with_code(1);
     assert!(kept.has_user("bob"));
 
     for _ in 0..2 {
-        kept.write("script", &format!("{LOGIN}createUser CU bob -env PW\ny\n{LACKS}"));
+        kept.write("script", &format!("{LOGIN}createUser CU bob -env PW\ny\n{DELETE_BOB}"));
         kept.run(&format!("{CONSOLE} --on-refusal ignore -f script")).with_code(0);
         assert!(!kept.has_user("bob"));
     }

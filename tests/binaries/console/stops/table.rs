@@ -50,8 +50,6 @@ enum Deletion {
     DeleteKey,
     DeleteUser,
     CliUserDelete,
-    LacksKey,
-    LacksUser,
     Setup,
 }
 
@@ -118,7 +116,7 @@ fn pairwise_cases() -> Vec<Case> {
 }
 
 fn valid_cases() -> Vec<Case> {
-    use Deletion::{CliUserDelete, DeleteKey, DeleteUser, LacksKey, LacksUser, Setup};
+    use Deletion::{CliUserDelete, DeleteKey, DeleteUser, Setup};
     use Place::{AboveBlankLine, AboveCommand, AboveSession, InLaterFile, InNextSession, Last};
     use Step::{BelowQuit, FailedExport, FailureBeforePrompt, LongLine, MissingFile, MissingFileAtTop};
     use Step::{MissingPassword, RefusedByOneServer, Unconfirmed};
@@ -129,7 +127,7 @@ fn valid_cases() -> Vec<Case> {
         let commands = [FailedExport, Unconfirmed, RefusedByOneServer, MissingPassword, FailureBeforePrompt];
         for step in commands.into_iter().chain([MissingFile, MissingFileAtTop, BelowQuit, LongLine]) {
             for place in [Last, AboveBlankLine, AboveCommand, AboveSession, InNextSession, InLaterFile] {
-                for deletion in [DeleteKey, DeleteUser, CliUserDelete, LacksKey, LacksUser, Setup] {
+                for deletion in [DeleteKey, DeleteUser, CliUserDelete, Setup] {
                     cases.extend(
                         [LineEnd::Unix, LineEnd::Windows].map(|end| Case(way, step, place, deletion, end)),
                     );
@@ -146,7 +144,7 @@ impl Case {
         let Self(way, step, place, deletion, line_end) = self;
         let leaves_prompt_open =
             matches!(step, Step::Unconfirmed | Step::RefusedByOneServer | Step::MissingPassword);
-        let is_directive = matches!(deletion, Deletion::LacksKey | Deletion::LacksUser | Deletion::Setup);
+        let is_directive = deletion == Deletion::Setup;
         // A directive at a prompt runs before the command has failed.
         let is_at_prompt = leaves_prompt_open && is_directive && !matches!(place, Place::InNextSession);
 
@@ -188,7 +186,8 @@ impl Table {
         let kept = Kept::new();
         kept.write("empty", "");
         kept.create_user("half");
-        kept.play("#! server 0 lacks CU half\nlistUsers\n").with_code(0);
+        kept.write("loss", "#! server 0 lacks CU half\n");
+        kept.play("#! setup-file loss\nlistUsers\n").with_code(0);
         Self { kept, key: "6".to_owned() }
     }
 
@@ -227,7 +226,7 @@ impl Table {
     /// Replaces the key or the user that a deletion is aimed at, if an HSM has lost it. Returns whether that was so.
     fn restore(&mut self, deletion: Deletion) -> bool {
         match deletion {
-            Deletion::DeleteKey | Deletion::LacksKey | Deletion::Setup if !self.kept.has_key(&self.key) => {
+            Deletion::DeleteKey | Deletion::Setup if !self.kept.has_key(&self.key) => {
                 let generate = format!(
                     "key_mgmt_util --dev-dir cluster singlecmd {CU_LOGIN} genSymKey -t 31 -s 32 -l k"
                 );
@@ -235,9 +234,7 @@ impl Table {
                 between(&generated, "Key Handle: ", "\n").clone_into(&mut self.key);
                 true
             }
-            Deletion::DeleteUser | Deletion::CliUserDelete | Deletion::LacksUser
-                if !self.kept.has_user("bob") =>
-            {
+            Deletion::DeleteUser | Deletion::CliUserDelete if !self.kept.has_user("bob") => {
                 self.kept.play(&format!(
                     "loginHSM CO admin {PASSWORD}\ndeleteUser CU bob\nI\ncreateUser CU bob {PASSWORD}\ny\n"
                 ));
@@ -310,8 +307,6 @@ impl File {
                 self.command(CLI, &format!("login --username admin --role admin --password {PASSWORD}"));
                 self.command(CLI, "user delete --username bob --role crypto-user");
             }
-            Deletion::LacksKey => self.line(&format!("#! server all lacks key {key}")),
-            Deletion::LacksUser => self.line("#! server all lacks CU bob"),
             Deletion::Setup => {
                 self.line("#! setup loginHSM CU alice -env PW");
                 self.line(&format!("#! setup deleteKey -k {key}"));
