@@ -107,7 +107,7 @@ fn marks(cluster: &Cluster, directives: &str) -> Vec<String> {
 fn in_setup(cluster: &Cluster, lines: &str) -> String {
     let file = cluster.scratch_file("setup");
     std::fs::write(&file, lines).unwrap();
-    format!("#! setup-file {}\n", utf8(&file))
+    format!("#! setup-file {file}\n")
 }
 
 fn disable(cluster: &Cluster, entry: usize) {

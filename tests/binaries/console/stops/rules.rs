@@ -3,12 +3,13 @@
 use super::{CONSOLE, Kept, LOGIN};
 use crate::console::lasting::assert_logged;
 
-const DELETE_BOB: &str = "#! setup deleteUser CU bob\n";
+const DELETE_BOB: &str = "#! setup-file leaver\n";
 const DELETE_KEY: &str = "#! tool key_mgmt_util\nloginHSM -u CU -s alice -env PW\ndeleteKey -k 6\n";
 
 #[test]
 fn a_deleting_directive_runs_only_once_the_command_above_has_succeeded() {
     let kept = Kept::new();
+    kept.write("leaver", &format!("{LOGIN}deleteUser CU bob\n"));
     for lines in [
         format!("changePswd CU alice -env PW\n{DELETE_BOB}y\n"),
         // These fail, and the console looks for the answer to its prompt.
