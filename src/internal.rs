@@ -38,6 +38,13 @@ pub mod cmu {
     };
 }
 
+pub mod planner {
+    pub use crate::tools::cmu::compare::{
+        Deleting, Facts, Inventory, ListedMember, Membership, Name, Plan, Selection, Step, UnlistedMember,
+        Wanted, plan, recall_requests,
+    };
+}
+
 pub mod kmu {
     pub use crate::tools::kmu::{COMMANDS, page};
 }

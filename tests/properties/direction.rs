@@ -1,5 +1,7 @@
 //! No repair goes backwards: chosen and seeded histories of a cluster and its clone.
 
+use std::ops::Range;
+
 use protocol::Refusal;
 use protocol::direction::{Account, Restoring, Route};
 use protocol::key::KeyHandle;
@@ -42,13 +44,16 @@ fn whether_member_2_has_an_item_in_the_end() {
         ("01 delete 6; 2 sync 0", "6", true),
         ("2 syncKey 6 0; 01 delete 6; 2 mirror 0", "6", false),
         ("0 lose 6; 0 lose bob; 2 mirror 0", "6/bob", true),
-        ("0 lose bob; 1 deleteUser bob; 2 mirror 0", "bob", false),
-        ("0 clock 100000; 01 createUser erin; 0 clock 0; 01 deleteUser bob; 2 mirror 0", "bob", false),
+        ("0 lose bob; 1 deleteUser bob; 23 mirror 0", "bob", false),
+        ("0 clock 100000; 01 createUser erin; 0 clock 0; 01 deleteUser bob; 23 mirror 0", "bob", false),
         ("01 delete 6; 1 syncKey 6 4; 2 mirror 0", "6", true),
-        ("01 deleteUser bob; 1 syncUser bob 4; 2 mirror 0", "bob", true),
-        ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 2 mirror 0", "bob", true),
+        ("01 deleteUser bob; 1 syncUser bob 4; 23 mirror 0", "bob", true),
+        ("01 deleteUser bob; 01 syncUser bob 2; 01 lose bob; 23 mirror 0", "bob", true),
+        // A user is deleted on all members of the clone, or on none.
+        ("01 deleteUser bob; 2 mirror 0", "bob", true),
+        ("01 deleteUser bob; 3 down; 23 mirror 0", "bob", true),
         // Another identity of the name is not deleted.
-        ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 2 mirror 0", "bob", true),
+        ("23 deleteUser bob; 23 createUser bob; 01 deleteUser bob; 23 mirror 0", "bob", true),
         // Of a restoration and a deletion, the later one counts.
         ("01 delete 6; 2 mirror 0; 01 syncKey 6 4; 2 sync 0", "6", true),
         ("01 delete 6; 0 syncKey 6 4; 23 delete 6; 2 sync 0", "6", false),
@@ -79,7 +84,7 @@ fn whether_a_copy_ends_a_right_on_member_2() {
         ("01 deleteUser bob; 2 sync 0", "6/bob", true),
         ("01 deleteUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
         ("01 deleteUser bob; 01 createUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
-        ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0", "6/bob", true),
+        ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0; 2 sync 0", "6/bob", true),
         ("01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 syncKey 7 4; 2 sync 0", "7/bob", true),
         (
             "01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 unshare 7 bob; 4 sync 0; 2 sync 4",
@@ -215,6 +220,12 @@ fn clock(random: &mut Random) -> String {
     format!("{} clock {}", random.below(4), random.pick(&["0", "50", "100000"]))
 }
 
+/// Returns the seeds of the histories, which follow from the variables `SEED` and `HISTORIES`.
+fn seeds() -> Range<u64> {
+    let first = testutils::random::seed() << 32;
+    first..first + history_count()
+}
+
 fn history_count() -> u64 {
     std::env::var("HISTORIES").map_or(500, |count| count.parse().unwrap())
 }
@@ -229,59 +240,95 @@ fn shortened(mut steps: Vec<String>, fails: impl Fn(&[String]) -> bool) -> Vec<S
     steps
 }
 
-fn check_histories(has_wrong_clocks: bool) {
-    let mut judged = 0;
-    let mut faults = Vec::new();
-    for seed in 0..history_count() {
-        let mut random = Random(seed);
-        let mut steps = Vec::new();
-        for _ in 0..40 {
-            let one = random.below(4);
-            let other = (one + 1 + random.below(3)) % 4;
-            steps.push(match random.below(100) {
-                0..=44 => format!(
-                    "{} {}",
-                    random.pick(&["0", "1", "2", "3", "01", "01", "23"]),
-                    command(&mut random)
-                ),
-                45..=59 => format!("{one} sync {other}"),
-                60..=74 => format!("{one} mirror {other}"),
-                75..=76 => format!("{one} restore {other}"),
-                77..=79 => format!("{one} syncKey {} {other}", random.pick(&KEYS)),
-                80..=82 => format!("{one} syncUser {} {other}", random.pick(&USERS)),
-                83..=85 => format!("{one} lose {}", random.pick(&["6", "7", "bob", "carol"])),
-                86..=87 => format!("{one} restart"),
-                88..=92 if has_wrong_clocks => clock(&mut random),
-                _ => format!("{one} pull"),
-            });
+fn step(random: &mut Random, has_wrong_clocks: bool, has_outages: bool) -> String {
+    let one = random.below(4);
+    let other = (one + 1 + random.below(3)) % 4;
+    let other_cluster = if other < 2 { "23" } else { "01" };
+    let destinations = random.pick(&[one.to_string().as_str(), other_cluster]).to_owned();
+    match random.below(if has_outages { 120 } else { 100 }) {
+        0..=44 => {
+            format!("{} {}", random.pick(&["0", "1", "2", "3", "01", "01", "01", "23"]), command(random))
         }
+        45..=59 => format!("{destinations} sync {other}"),
+        60..=74 => format!("{destinations} mirror {other}"),
+        75..=76 => format!("{one} restore {other}"),
+        77..=79 => format!("{one} syncKey {} {other}", random.pick(&KEYS)),
+        80..=82 => format!("{one} syncUser {} {other}", random.pick(&USERS)),
+        83..=85 => format!("{one} lose {}", random.pick(&["6", "7", "bob", "carol"])),
+        86..=87 => format!("{one} restart"),
+        88..=92 if has_wrong_clocks => clock(random),
+        100..=104 => format!("{one} down"),
+        105..=110 => "0123 up".to_owned(),
+        111..=119 => format!("{one} fails {}", random.below(6)),
+        _ => format!("{one} pull"),
+    }
+}
+
+/// Returns commands and repairs of any kind, on any member. Half of these histories have outages.
+fn any_history(random: &mut Random, has_wrong_clocks: bool) -> Vec<String> {
+    let has_outages = random.below(2) == 0;
+    (0..40).map(|_| step(random, has_wrong_clocks, has_outages)).collect()
+}
+
+/// Returns a day's commands on the cluster, and the night's mirror to the clone, which an outage may disturb.
+fn day_and_night(random: &mut Random) -> String {
+    let key = random.pick(&KEYS);
+    let user = random.pick(&USERS);
+    let mut steps = Vec::from_iter((0..random.below(3)).map(|_| format!("01 {}", command(random))));
+    if random.below(3) == 0 {
+        steps.push(format!("01 deleteUser {user}; 01 createUser {user}; 01 share {key} {user}"));
+    }
+    if random.below(4) == 0 {
+        steps.push(format!("01 create 7; 01 share 7 {user}; 01 delete 6"));
+    }
+    let source = random.below(2);
+    match random.below(4) {
+        0 => steps.push(format!("{} down", random.below(4))),
+        1 => steps.push(format!("{source} fails {}", random.below(6))),
+        _ => {}
+    }
+    steps.push(format!("{} mirror {source}; 0123 up; 23 pull", random.pick(&["2", "3", "23", "23"])));
+    steps.join("; ")
+}
+
+fn check_histories(has_wrong_clocks: bool, history: impl Fn(&mut Random) -> Vec<String>) {
+    let mut judged = 0;
+    for seed in seeds() {
+        let steps = history(&mut Random(seed));
         if let Ok(items) = judge_history(&steps, has_wrong_clocks) {
             judged += items;
         } else {
             let steps = shortened(steps, |steps| judge_history(steps, has_wrong_clocks).is_err());
             let fault = judge_history(&steps, has_wrong_clocks).unwrap_err();
-            faults.push(format!("seed {seed}: {fault}: {}", steps.join("; ")));
+            panic!("seed {seed}: {fault}: {}", steps.join("; "));
         }
     }
-    assert!(faults.is_empty(), "{}", faults.join("\n"));
     assert!(judged as u64 > 2 * history_count(), "the repairs have done little: {judged}");
 }
 
 #[test]
 fn a_repair_gives_back_nothing_and_a_mirror_deletes_only_what_its_source_has() {
-    check_histories(false);
+    check_histories(false, |random| any_history(random, false));
 }
 
 #[test]
 fn wrong_clocks_bring_back_no_right_and_nothing_that_was_never_restored() {
-    check_histories(true);
+    check_histories(true, |random| any_history(random, true));
+}
+
+#[test]
+fn an_outage_never_leaves_the_clone_without_a_key_or_with_a_key_for_a_deleted_user() {
+    check_histories(false, |random| {
+        let nights = Vec::from_iter((0..4).map(|_| day_and_night(random)));
+        nights.iter().flat_map(|night| night.split("; ")).map(str::to_owned).collect()
+    });
 }
 
 /// Member 4 mirrors the cluster, and the clone mirrors member 4. Sometimes the clone also gets a copy from the cluster, and
 /// so a right of which member 4 never hears.
 #[test]
 fn every_revocation_reaches_the_end_of_a_chain_of_clones() {
-    for seed in 0..history_count() {
+    for seed in seeds() {
         let mut random = Random(seed);
         let mut family = Family::play("");
         let mut steps = Vec::new();
@@ -315,7 +362,7 @@ fn every_revocation_reaches_the_end_of_a_chain_of_clones() {
 /// Only the cluster gets commands, and restores from its backup. The clone gets copies of every kind.
 #[test]
 fn in_one_direction_the_mirror_needs_no_other_option_and_then_has_nothing_to_do() {
-    for seed in 0..history_count() {
+    for seed in seeds() {
         let mut random = Random(seed);
         let mut family = Family::play("");
         let mut steps = Vec::new();

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::family::{Family, KEYS, USERS, cluster_of};
+use crate::family::{Family, KEYS, USERS, cluster_of, handle};
 use crate::sequences::numbers;
 
 /// Returns the number of items that the repairs have given or taken, or the first that went backwards.
@@ -36,6 +36,8 @@ struct Oracle {
     overwritten: BTreeSet<String>,
     /// With wrong clocks, a restoration and a deletion in different clusters can appear in the other order.
     has_wrong_clocks: bool,
+    /// The members that are down. A repair cannot know what only they have seen.
+    down: BTreeSet<usize>,
 }
 
 fn user_of(item: &str) -> Option<&'static str> {
@@ -86,7 +88,8 @@ impl Oracle {
     fn may_give(&self, item: &str, person: Option<&String>, members: [usize; 2]) -> bool {
         let counts =
             |change: &Change| change.takes && members.map(cluster_of).contains(&cluster_of(change.member));
-        let takings = self.of(item, person).filter(|(_, change)| counts(change));
+        let takings =
+            self.of(item, person).filter(|(_, change)| counts(change) && !self.down.contains(&change.member));
         let Some((done, taking)) = takings.max_by_key(|(at, change)| change.repeats.unwrap_or(*at)) else {
             return true;
         };
@@ -115,7 +118,10 @@ impl Oracle {
         let was_deleted_on =
             |member, before| changes.clone().any(|(at, it)| it.takes && it.member == member && at < before);
         let restores = |(at, change): (usize, &Change)| {
-            change.restores && at > deleted && was_deleted_on(change.member, at)
+            change.restores
+                && !self.down.contains(&change.member)
+                && at > deleted
+                && was_deleted_on(change.member, at)
         };
         self.has_wrong_clocks || !changes.clone().any(restores)
     }
@@ -130,62 +136,124 @@ impl Oracle {
     /// Runs a step, judges it if it is a repair, and notes what it was meant to do.
     fn run(&mut self, family: &mut Family, step: &str) -> Result<usize, String> {
         let words: Vec<&str> = step.split(' ').collect();
-        let on = numbers(words[0]);
+        self.down.clone_from(&family.down);
         // An HSM that loses an item also loses what it knew of it.
         if words[1] == "lose" && self.changes.iter().any(|change| change.item.starts_with(words[2])) {
             return Ok(0);
         }
         let before = [0, 1, 2, 3].map(|member| shown(family, member));
-        if family.run(step).is_err() {
-            return Ok(0);
+        if let Err(refusal) = family.run(step) {
+            let is_planned = matches!(words[1], "sync" | "mirror" | "restore");
+            return if is_planned {
+                Err(format!("a step of the plan is refused: {refusal:?}"))
+            } else {
+                Ok(0)
+            };
         }
 
-        let mut judged = 0;
-        for member in on {
-            let (had, _) = &before[member];
-            let has = family.items(member);
-            let earlier = |item: &str| person_in(&before[member], item);
-            let source = words.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
-            self.note_replacements(family, member);
-            let mut note = |item: &str, takes, person| {
-                self.changes.push(Change {
-                    item: item.to_owned(),
-                    takes,
-                    repeats: None,
-                    restores: !takes && !had.contains(item),
-                    member,
-                    person,
-                });
-            };
-            for item in unended_shares(&has, had, &before[member ^ 1].0) {
-                note(&item, false, None);
+        let running = numbers(words[0]).into_iter().filter(|member| !family.down.contains(member));
+        running.map(|member| self.follow(family, &words[1..], member, &before)).sum()
+    }
+
+    /// Notes what a step has done on one member, and judges it if it is a repair.
+    fn follow(
+        &mut self,
+        family: &Family,
+        step: &[&str],
+        member: usize,
+        before: &[Shown],
+    ) -> Result<usize, String> {
+        let (had, _) = &before[member];
+        let has = family.items(member);
+        let earlier = |item: &str| person_in(&before[member], item);
+        let source = step.last().and_then(|word| word.parse::<usize>().ok()).unwrap_or_default();
+        self.note_replacements(family, member);
+        let mut note = |item: &str, takes, person| {
+            self.changes.push(Change {
+                item: item.to_owned(),
+                takes,
+                repeats: None,
+                restores: !takes && !had.contains(item),
+                member,
+                person,
+            });
+        };
+        for item in unended_shares(&has, had, &before[member ^ 1].0) {
+            note(&item, false, None);
+        }
+        match *step {
+            ["pull"] if !self.down.contains(&(member ^ 1)) => self.pulls.push((member, self.changes.len())),
+            // A new user who ends a lost user's shares ends those of all keys, as a deletion does.
+            ["createUser", name] if !had.is_subset(&has) => self.overwritten.extend(shares_of(name)),
+            ["delete", key] => note(key, true, None),
+            ["deleteUser", name] => {
+                note(name, true, earlier(name));
+                shares_of(name).iter().for_each(|share| note(share, true, earlier(name)));
             }
-            match words[1..] {
-                ["pull"] => self.pulls.push((member, self.changes.len())),
-                // A new user who ends a lost user's shares ends those of all keys, as a deletion does.
-                ["createUser", name] if !had.is_subset(&has) => self.overwritten.extend(shares_of(name)),
-                ["delete", key] => note(key, true, None),
-                ["deleteUser", name] => {
-                    note(name, true, earlier(name));
-                    shares_of(name).iter().for_each(|share| note(share, true, earlier(name)));
+            [verb @ ("share" | "unshare"), key, right] => {
+                note(&format!("{key}/{right}"), verb == "unshare", earlier(right));
+            }
+            ["syncUser" | "syncKey" | "restore", ..] => {
+                self.overwritten.extend(had.difference(&has).cloned());
+                let is_named = |item: &&String| step[0] == "restore" || item.starts_with(step[1]);
+                for item in has.intersection(&family.items(source)).filter(is_named) {
+                    note(item, false, user_of(item).and_then(|name| family.password(member, name)));
                 }
-                [verb @ ("share" | "unshare"), key, right] => {
-                    note(&format!("{key}/{right}"), verb == "unshare", earlier(right));
+            }
+            [mode @ ("sync" | "mirror"), _] => {
+                if cluster_of(source) != cluster_of(member) {
+                    self.judge_cluster(family, [source, member], &before[member])?;
                 }
-                ["syncUser" | "syncKey" | "restore", ..] => {
-                    self.overwritten.extend(had.difference(&has).cloned());
-                    let is_named = |item: &&String| words[1] == "restore" || item.starts_with(words[2]);
-                    for item in has.intersection(&family.items(source)).filter(is_named) {
-                        note(item, false, user_of(item).and_then(|name| family.password(member, name)));
-                    }
-                }
-                [mode @ ("sync" | "mirror"), _] => {
-                    judged += self.judge(family, mode, [source, member], &before[member])?;
-                }
-                _ => {}
+                return self.judge(family, mode, [source, member], &before[member]);
+            }
+            _ => {}
+        }
+        Ok(0)
+    }
+
+    /// Judges what a repair from another cluster means for the whole cluster of a member.
+    fn judge_cluster(
+        &self,
+        family: &Family,
+        [source, member]: [usize; 2],
+        before: &Shown,
+    ) -> Result<(), String> {
+        let (had, _) = before;
+        let has = family.items(member);
+        for name in USERS {
+            if had.contains(name) && !has.contains(name) && family.password(member ^ 1, name).is_some() {
+                return Err(format!("{name} is deleted on member {member}, but not on its fellow"));
+            }
+            let is_predecessor = |person: &String| {
+                let changes = Vec::from_iter(self.of(name, Some(person)).map(|(_, change)| change));
+                let mut deletions = changes.iter().rev().take_while(|change| change.takes);
+                deletions.any(|deletion| deletion.member == source)
+                    && family.password(source, name).is_some_and(|successor| successor != *person)
+            };
+            let has_predecessor =
+                |member| family.password(member, name).is_some_and(|it| is_predecessor(&it));
+            let is_new = |share: &String| has.contains(share) && !had.contains(share);
+            if shares_of(name).iter().any(is_new) && [member, member ^ 1].into_iter().any(has_predecessor) {
+                return Err(format!("the deleted {name} can use a key of her successor, by member {member}"));
             }
         }
-        Ok(judged)
+
+        // A deleted key must go first only if a successor would inherit it.
+        let is_in_the_way = |key: &str| {
+            let is_replaced = |name: &str| person_in(before, name) != family.password(source, name);
+            USERS.into_iter().any(|name| had.contains(&format!("{key}/{name}")) && is_replaced(name))
+        };
+        let is_deleted = |key: &str| had.contains(key) && !has.contains(key) && !is_in_the_way(key);
+        let is_awaited = |key: &str| {
+            family.items(source).contains(key)
+                && !has.contains(key)
+                && !family.has_waiting_share(source, handle(key))
+                && !self.of(key, None).any(|(_, it)| it.takes)
+        };
+        if KEYS.into_iter().any(is_deleted) && KEYS.into_iter().any(is_awaited) {
+            return Err(format!("member {member} has lost a key before it has got the new one"));
+        }
+        Ok(())
     }
 
     /// Judges what a repair has given to a member, and taken from it. Returns the number of those items.

@@ -2,20 +2,18 @@
 //! Member 4 is a restored backup from before the cloning.
 //!
 //! A step begins with the members that take it, as in `01 unshare 6 bob`. In `2 mirror 0`, member 2 is the destination,
-//! and member 0 the source. `sync`, `mirror` and `restore` send the requests that `syncHSM` sends with each option.
+//! and member 0 the source. `sync`, `mirror` and `restore` stand for `syncHSM` with each option. After `3 down`, member 3
+//! takes part in nothing until `3 up`. After `0 fails 2`, the next `syncHSM` from member 0 ends after two steps of its plan.
 
-use std::assert_matches;
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hsm::{CopiedKey, Identity, LostObject, SessionId, Verdict};
 use protocol::attribute::{Attribute, SetAttribute, Value};
-use protocol::direction::{Account, Evidence, Planned, RecallPast, Restoring, Route};
+use protocol::direction::{Account, Evidence, Planned, RecallPast, Route};
 use protocol::dots::ChangeContext;
 use protocol::key::{DeleteKey, KeyHandle, ShareKey, Sharing};
 use protocol::masked::{ExtractKey, ExtractUser, InsertKeys, InsertUser, KeyCopy, OnConflict};
 use protocol::message::{OperationId, Terms};
-use protocol::mirror::{ProveDeletions, RepeatKeyDeletions};
 use protocol::search::KeyRef;
 use protocol::user::{CreateUser, DeleteUser, UserType};
 use protocol::{Operation, Refusal, Request, Secret};
@@ -32,6 +30,9 @@ pub(crate) const KEYS: [&str; 2] = ["6", "7"];
 
 pub(crate) struct Family {
     pub(crate) members: [Member; 5],
+    pub(crate) down: BTreeSet<usize>,
+    /// The number of steps after which a member fails when it is next a source.
+    pub(crate) failures: BTreeMap<usize, usize>,
     clock_leads: [u64; 5],
     steps: u64,
     requests: u128,
@@ -41,7 +42,7 @@ pub(crate) fn cluster_of(member: usize) -> usize {
     member / 2
 }
 
-fn handle(word: &str) -> KeyHandle {
+pub(crate) fn handle(word: &str) -> KeyHandle {
     KeyHandle(word.parse().unwrap())
 }
 
@@ -50,6 +51,8 @@ impl Family {
     pub(crate) fn play(sequence: &str) -> Self {
         let mut family = Self {
             members: [0, 1, 2, 3, 4].map(Member::new),
+            down: BTreeSet::new(),
+            failures: BTreeMap::new(),
             clock_leads: [0; 5],
             steps: 0,
             requests: 1 << 32,
@@ -80,10 +83,18 @@ impl Family {
             member.world.now = 1000 * (self.steps + lead);
         }
         let words: Vec<&str> = step.split(' ').collect();
-        let on = numbers(words[0]);
+        let mut on = numbers(words[0]);
+        if words[1] == "up" {
+            self.down.retain(|member| !on.contains(member));
+            return Ok(());
+        }
+        on.retain(|member| !self.down.contains(member));
         let route = |source: &str, destination| Route { source: numbers(source)[0], destination };
         for member in on.iter().copied() {
             match words[1..] {
+                ["down"] => drop(self.down.insert(member)),
+                ["fails", steps] => drop(self.failures.insert(member, steps.parse().unwrap())),
+                ["pull"] if self.down.contains(&(member ^ 1)) => {}
                 ["pull"] => {
                     let fellow = self.members[member ^ 1].hsm().clone();
                     self.members[member].pull(&fellow);
@@ -99,7 +110,9 @@ impl Family {
                     let events = self.members[member].hsm().lose(&lost)?;
                     self.members[member].world.apply(events);
                 }
-                [mode @ ("sync" | "mirror" | "restore"), source] => self.sync(route(source, member), mode),
+                [mode @ ("sync" | "mirror" | "restore"), source] => {
+                    return self.sync_hsm(numbers(source)[0], &on, mode);
+                }
                 ["syncUser", name, source] => self.copy_user(route(source, member), name, None)?,
                 ["syncKey", key, source] => self.copy_key(route(source, member), handle(key), None)?,
                 ref command => return self.command(&on, command),
@@ -130,11 +143,6 @@ impl Family {
     pub(crate) fn password(&self, member: usize, name: &str) -> Option<String> {
         let (_, user) = self.members[member].hsm().users().find(|(_, user)| user.name.as_str() == name)?;
         Some(user.password.0.clone())
-    }
-
-    /// Returns the step that has set a user's password.
-    fn password_step(&self, member: usize, name: &str) -> Option<u64> {
-        Some(self.password(member, name)?.trim_start_matches(char::is_alphabetic).parse().unwrap_or(0))
     }
 
     pub(crate) fn evidence(&mut self) -> Evidence {
@@ -182,81 +190,9 @@ impl Family {
         handle: KeyHandle,
         planned: Option<Planned>,
     ) -> Result<(), Refusal> {
-        self.copy_key_as(route, handle, OnConflict::Replace, planned)
-    }
-
-    fn copy_key_as(
-        &mut self,
-        route: Route,
-        handle: KeyHandle,
-        existing: OnConflict,
-        planned: Option<Planned>,
-    ) -> Result<(), Refusal> {
         let object = self.send(route.source, OFFICER, ExtractKey { handle })?;
-        let copies = vec![KeyCopy { object, existing, planned }];
+        let copies = vec![KeyCopy { object, existing: OnConflict::Replace, planned }];
         self.send(route.destination, OFFICER, InsertKeys { copies })?.remove(0).map(drop)
-    }
-
-    fn sync(&mut self, route @ Route { source, destination }: Route, mode: &str) {
-        let evidence = self.evidence();
-        let restoring = if mode == "restore" { Restoring::Everything } else { Restoring::Nothing };
-        let [originals, present] = [source, destination].map(|member| self.keys(member));
-        for key in present.values().filter(|key| mode == "mirror" && !originals.contains_key(&key.handle)) {
-            if let Ok(Some(prover)) = evidence.key_deletion(*key, route) {
-                let proof = self.send(prover, OFFICER, ProveDeletions { keys: vec![*key] }).unwrap().object;
-                let rows = self.send(destination, OFFICER, RepeatKeyDeletions { proof, keys: vec![*key] });
-                // The member may have a restoration whose deletion has so far reached only its fellow.
-                assert_matches!(rows.unwrap()[..], [Ok(()) | Err(Refusal::DeletionIsOlder)]);
-            }
-        }
-        for name in USERS {
-            let account = Account::new(UserType::Cu, name);
-            let [own, present] = [source, destination].map(|member| self.password_step(member, name));
-            let planned = match own.cmp(&present) {
-                _ if own.is_none() => None,
-                Ordering::Equal => evidence.plan_life(&account, route),
-                Ordering::Greater => evidence.plan_user(&account, route, restoring).ok(),
-                // Only a successor replaces newer credentials, and only in another cluster.
-                Ordering::Less => evidence.plan_user(&account, route, restoring).ok().filter(|planned| {
-                    !planned.restores
-                        && evidence.has_namesakes(&account, route)
-                        && !evidence.are_fellows(source, destination)
-                }),
-            };
-            if planned.is_some() {
-                self.copy_user(route, name, planned).unwrap();
-            }
-        }
-        for key in originals.into_values() {
-            self.sync_key(&evidence, route, key, restoring);
-        }
-        for name in USERS {
-            if mode == "mirror"
-                && self.password(source, name).is_none()
-                && let Ok(Some(deletion)) = evidence.user_deletion(&Account::new(UserType::Cu, name), route)
-            {
-                self.send(destination, OFFICER, deletion).unwrap();
-            }
-        }
-    }
-
-    fn sync_key(&mut self, evidence: &Evidence, route: Route, key: KeyRef, restoring: Restoring) {
-        let Route { source, destination } = route;
-        let handle = key.handle;
-        let of_key =
-            |member| self.items(member).into_iter().filter(|item| item.starts_with(&handle.to_string()));
-        let is_equal = of_key(source).eq(of_key(destination));
-        if is_equal {
-            // An equal key passes on the withdrawals that the destination has missed.
-            if let Some(terms) = evidence.plan_history(key, route) {
-                let _refused = self.copy_key_as(route, handle, OnConflict::Compare, Some(terms));
-            }
-        } else if let Ok(plan) = evidence.plan_key(key, route, restoring)
-            && !plan.is_needless
-        {
-            let copied = self.copy_key(route, handle, Some(plan.planned));
-            assert_matches!(copied, Ok(()) | Err(Refusal::MaskedOwnerMissing));
-        }
     }
 
     /// Runs the dry run of a command on these members, and then commits it with the joined context.

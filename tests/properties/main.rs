@@ -33,6 +33,7 @@ mod permissions;
 mod persistence;
 mod quorum;
 mod quotas;
+mod repairs;
 mod replication;
 mod restorations;
 mod restrictions;

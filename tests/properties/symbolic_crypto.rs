@@ -140,11 +140,16 @@ pub(crate) fn done(work: &Work) -> Option<WorkOutput> {
             Some(WorkOutput::UnmaskedAll(objects.iter().map(read).collect()))
         }
         Work::Fingerprint(of) => {
-            let prints = of.iter().map(|_| ([1; 16], [2; 16])).collect();
+            let prints = of.iter().map(|hash| ([1; 16], fingerprint(&hash.0))).collect();
             Some(WorkOutput::Printed { of: of.clone(), family: [3; 16], prints })
         }
         Work::HashPassword | Work::CheckPassword(_) | Work::Generate(_) | Work::Random => None,
     }
+}
+
+/// A symbolic password is short enough to stand for itself.
+fn fingerprint(password: &str) -> [u8; 16] {
+    std::array::from_fn(|index| password.bytes().rev().nth(index).unwrap_or_default())
 }
 
 fn computed(what: &Computation) -> Result<ComputationOutput, Refusal> {

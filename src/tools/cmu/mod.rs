@@ -24,7 +24,7 @@ mod caution;
 mod check_line;
 mod command;
 mod commands;
-mod compare;
+pub(crate) mod compare;
 mod credentials;
 mod dispatch;
 mod failure;

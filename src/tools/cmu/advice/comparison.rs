@@ -17,7 +17,7 @@ use crate::tools::advice::{SECOND_FACTOR_OPTION, WHO_SIGNS, has_newer_credential
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::others::OtherDifference;
 use crate::tools::cmu::compare::{
-    CopyPlan, Inventories, Inventory, Items, Labels, Name, NewerCopy, format_servers,
+    DestinationPlan, Inventories, Inventory, Items, Labels, Name, NewerCopy, format_servers,
 };
 use crate::ui::plural::counted;
 use protocol::direction::{Fate, Route};
@@ -40,7 +40,7 @@ pub(in crate::tools::cmu) struct Comparison<'a> {
     /// The users and keys of each server.
     pub(in crate::tools::cmu) inventories: &'a Inventories,
     /// The copies that each of the other servers needs.
-    pub(in crate::tools::cmu) plans: &'a [CopyPlan],
+    pub(in crate::tools::cmu) plans: &'a [DestinationPlan<'a>],
     /// The copies of the credentials that the source has missed.
     pub(in crate::tools::cmu) newer_copies: &'a [NewerCopy],
     /// The differences in stored certificates and mutual TLS.
@@ -96,7 +96,7 @@ impl Comparison<'_> {
             hints.push(format!("To give server {source} the newer credentials first: {}", steps.text()));
         }
         let are_all_compared = self.inventories.missing.is_empty();
-        let can_copy = are_all_compared && !self.plans.iter().all(CopyPlan::is_empty);
+        let can_copy = are_all_compared && !self.plans.iter().all(DestinationPlan::is_empty);
         if can_copy && !self.is_plan_condensed {
             let steps = Steps::new(session).on_server(source, "syncHSM all").text();
             hints.push(format!("To make the others match server {source}: {steps}"));
@@ -134,7 +134,7 @@ impl Comparison<'_> {
     /// This returns how to remove those keys first.
     fn keys_of_leavers(&self) -> Vec<String> {
         let Some(source) = self.inventories.of(self.source) else { return Vec::new() };
-        let held_back = self.plans.iter().flat_map(CopyPlan::held_back);
+        let held_back = self.plans.iter().flat_map(DestinationPlan::held_back);
         let missed = Vec::from_iter(
             held_back.filter(|(_, it)| it.is_source_behind && it.objection.fate == Fate::Deleted),
         );
@@ -233,7 +233,7 @@ impl Comparison<'_> {
 
     /// Returns the users who are locked on the plan's destination but not on the source, and whom the plan does not
     /// overwrite with the source's unlocked version.
-    fn still_locked(&self, plan: &CopyPlan) -> Vec<&Name> {
+    fn still_locked(&self, plan: &DestinationPlan) -> Vec<&Name> {
         let Some((from, to)) = self.inventories.of(self.source).zip(self.inventories.of(plan.destination))
         else {
             return Vec::new();
@@ -242,7 +242,7 @@ impl Comparison<'_> {
             from.details(name)
                 .zip(to.details(name))
                 .is_some_and(|(on_source, on_destination)| on_destination.locked && !on_source.locked)
-                && !plan.users.iter().any(|(_, copied, _)| copied == *name)
+                && !plan.users().any(|user| user.name == **name)
         };
         to.users.keys().filter(stays_locked).collect()
     }
@@ -317,7 +317,7 @@ impl Comparison<'_> {
         let mut surplus = Surplus::default();
         for inventory in cluster.iter().filter_map(|number| self.inventories.of(*number)) {
             let plan = self.plans.iter().filter(|plan| plan.destination == inventory.number);
-            let deleted = plan.flat_map(CopyPlan::deleted_on_source);
+            let deleted = plan.flat_map(DestinationPlan::deleted_on_source);
             let deleted_users: BTreeSet<_> = deleted.clone().flat_map(Items::users).collect();
             let deleted_keys: BTreeSet<_> = deleted.flat_map(Items::keys).collect();
             // If a CU has run `compareHSM`, only keys were compared.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::steps::{Steps, in_server_mode};
 use crate::tools::cmu::Session;
-use crate::tools::cmu::compare::{CopyPlan, HeldBack, Items, Labels, Missed, Name};
+use crate::tools::cmu::compare::{DestinationPlan, HeldBack, Items, Labels, Missed, Name};
 use crate::tools::cmu::transfer::TransferResult;
 use protocol::direction::{Fate, Objection};
 use protocol::key::KeyHandle;
@@ -16,11 +16,12 @@ use protocol::key::KeyHandle;
 pub(in crate::tools::cmu) fn source_repairs(
     session: &Session<'_>,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     labels: &Labels,
 ) -> Vec<String> {
     let mut missed = BTreeMap::<Objection, Vec<(&Items, &HeldBack)>>::new();
-    for (items, held_back) in plans.iter().flat_map(CopyPlan::held_back).filter(|(_, it)| it.is_source_behind)
+    for (items, held_back) in
+        plans.iter().flat_map(DestinationPlan::held_back).filter(|(_, it)| it.is_source_behind)
     {
         missed.entry(held_back.objection).or_default().push((items, held_back));
     }
@@ -60,13 +61,13 @@ pub(in crate::tools::cmu) fn source_repairs(
 pub(in crate::tools::cmu) fn kept_repairs(
     session: &Session<'_>,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     missed: &[Missed],
     labels: &Labels,
 ) -> Vec<String> {
     let missed_keys = missed.iter().flat_map(|it| &it.items).flat_map(Items::keys);
     let own_cluster = session.clusters().into_iter().find(|it| it.contains(&source)).unwrap_or_default();
-    let (fellows, others): (Vec<_>, Vec<_>) =
+    let (fellows, others): (Vec<&DestinationPlan<'_>>, Vec<_>) =
         plans.iter().partition(|it| own_cluster.contains(&it.destination));
     let describe =
         |keys: &BTreeSet<KeyHandle>| format_lists(&[Items::Keys(Vec::from_iter(keys.clone()))], labels);
@@ -75,27 +76,27 @@ pub(in crate::tools::cmu) fn kept_repairs(
     let mut named = BTreeSet::from_iter(missed_keys.clone().copied());
     let mut hints = Vec::new();
     for plan in fellows.iter().chain(&others) {
-        let keys = BTreeSet::from_iter(plan.kept.keys().copied().filter(|key| named.insert(*key)));
+        let keys = BTreeSet::from_iter(plan.kept_keys().into_iter().filter(|key| named.insert(*key)));
         if !keys.is_empty() {
-            let users = plan.kept_sharees.iter().map(|name| format!("syncUser {name} {source}"));
+            let users = plan.remainder.kept_sharees.iter().map(|name| format!("syncUser {name} {source}"));
             let lines = users.chain([format!("syncHSM {source} keys")]).collect();
             hints.push(ahead_hint(session, [plan.destination, source], &describe(&keys), lines));
         }
     }
 
     // If the source is behind its own cluster in a key, nobody can mean to spread the source's version.
-    let held_rights = |plan: &CopyPlan, is_source_behind| {
+    let held_rights = |plan: &DestinationPlan, is_source_behind| {
         let held =
             plan.held_back().filter(|(_, it)| it.right.is_some() && it.is_source_behind == is_source_behind);
         BTreeSet::from_iter(held.flat_map(|(items, _)| items.keys()).copied())
     };
     let mut outdated = BTreeSet::from_iter(plans.iter().flat_map(|plan| held_rights(plan, true)));
-    outdated.extend(fellows.iter().flat_map(|plan| plan.kept.keys()).chain(missed_keys));
+    outdated.extend(fellows.iter().flat_map(|plan| plan.kept_keys()).chain(missed_keys.copied()));
     let exact_copies = others.iter().flat_map(|plan| {
         let mut keys = held_rights(plan, false);
-        keys.extend(plan.kept.keys());
+        keys.extend(plan.kept_keys());
         keys.into_iter()
-            .filter(|key| !outdated.contains(key) && !plan.without_users.contains(key))
+            .filter(|key| !outdated.contains(key) && !plan.remainder.without_users.contains(key))
             .map(|key| format!("syncKey {key} {}", plan.destination))
     });
     let mut lines = Vec::from_iter(exact_copies);
@@ -114,9 +115,10 @@ pub(in crate::tools::cmu) fn catching_up(
     session: &Session<'_>,
     source: usize,
     missed: &[Missed],
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
 ) -> Vec<String> {
-    let held_back = || plans.iter().flat_map(CopyPlan::held_back).filter(|(_, it)| it.is_source_behind);
+    let held_back =
+        || plans.iter().flat_map(DestinationPlan::held_back).filter(|(_, it)| it.is_source_behind);
     let mut named_users = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.users()));
     let mut named_keys = BTreeSet::from_iter(held_back().flat_map(|(items, _)| items.keys()));
     let mut named_labels = BTreeSet::new();
@@ -168,8 +170,8 @@ fn both_ways(session: &Session<'_>, items: &Items, source: usize, witness: usize
 
 /// Returns how to give back the users and keys that other clusters have deleted. While the source is behind, there is no
 /// such hint, because the copy would also give back what the source's own cluster has deleted.
-pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[CopyPlan]) -> Option<String> {
-    if plans.iter().flat_map(CopyPlan::held_back).any(|(_, held_back)| held_back.is_source_behind) {
+pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[DestinationPlan]) -> Option<String> {
+    if plans.iter().flat_map(DestinationPlan::held_back).any(|(_, held_back)| held_back.is_source_behind) {
         return None;
     }
     let holding_back = plans.iter().filter(|plan| plan.held_back().any(|(_, it)| it.right.is_none()));
@@ -184,10 +186,10 @@ pub(super) fn restoration(session: &Session<'_>, source: usize, plans: &[CopyPla
 pub(super) fn mirroring(
     session: &Session<'_>,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     labels: &Labels,
 ) -> Option<String> {
-    let deleted = Items::merged(plans.iter().flat_map(CopyPlan::deleted_on_source));
+    let deleted = Items::merged(plans.iter().flat_map(DestinationPlan::deleted_on_source));
     let steps = Steps::new(session).on_server(source, "syncHSM all -delete").text();
     (!deleted.is_empty())
         .then(|| format!("To repeat the deletion of {} everywhere: {steps}", format_lists(&deleted, labels)))

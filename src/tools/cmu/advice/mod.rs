@@ -45,6 +45,7 @@ pub(super) mod forgotten_login;
 mod login;
 mod own_cluster;
 mod owner;
+pub(super) mod plan;
 pub(super) mod refused_login;
 mod remedy;
 pub(super) mod repair;

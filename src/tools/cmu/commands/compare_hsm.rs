@@ -13,9 +13,9 @@ use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
 use crate::tools::cmu::compare::{
-    self, CopyPlan, Deleting, Difference, Inventories, Items, Labels, NewerCopy, NotCompared, Selection,
-    Skipped, Wanted, copies_of_newer_credentials, fetch_inventories, find_differences, format_differences,
-    format_for_screen, format_servers, plan_all,
+    self, Deleting, DestinationPlan, Difference, Inventories, Items, Labels, NewerCopy, NotCompared, Plan,
+    Selection, Skipped, Wanted, copies_of_newer_credentials, fetch_inventories, find_differences,
+    format_differences, format_for_screen, format_servers, gather_facts, plan,
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
@@ -90,14 +90,8 @@ struct CompareHsm {
 
 impl Action for CompareHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        if session.pinned.is_some() {
-            return Err(Stop::failed(IN_SERVER_MODE));
-        }
+        self.check_servers(session)?;
         let source = self.source;
-        if let Some(number) = source {
-            session.require_server(number)?;
-        }
-
         let scope = session.scope();
         let mut inventories = fetch_inventories(session, &scope, source)?;
         let settings = others::compare_settings(session, &mut inventories)?;
@@ -113,7 +107,8 @@ impl Action for CompareHsm {
         let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.audience().is_person()));
 
         if let Some(source) = source {
-            let plans = plan_copies_from(session, &inventories, source)?;
+            let plan = plan_copies_from(session, &inventories, source)?;
+            let plans = plan.destinations();
             let newer_copies = newer_credentials(session, &inventories, source, &plans);
             let newer = newer_lines(session, &newer_copies);
             let full_plan = plan_text(source, &plans, &newer, "");
@@ -164,6 +159,17 @@ impl Action for CompareHsm {
 }
 
 impl CompareHsm {
+    /// Fails in server mode, and if the source is no server.
+    fn check_servers(&self, session: &Session<'_>) -> Result<(), Stop> {
+        if session.pinned.is_some() {
+            return Err(Stop::failed(IN_SERVER_MODE));
+        }
+        if let Some(number) = self.source {
+            session.require_server(number)?;
+        }
+        Ok(())
+    }
+
     /// Returns the space beyond which the differences are summarized, and so is the plan. `None` sets no limit.
     fn available_screen(&self, session: &Session<'_>) -> Option<Screen> {
         if self.is_full {
@@ -312,7 +318,7 @@ fn plan_copies_from(
     session: &mut Session<'_>,
     inventories: &Inventories,
     source: usize,
-) -> Result<Vec<CopyPlan>, Stop> {
+) -> Result<Plan, Stop> {
     let Some(from) = inventories.of(source) else {
         return Err(Stop::failed(format!("server {source}, the source, was not compared")));
     };
@@ -321,9 +327,9 @@ fn plan_copies_from(
         restoring: Restoring::Nothing,
         deleting: Deleting::Nothing,
     };
-    let plans = plan_all(session, inventories, from, &wanted);
-    session.tally.add_json_field("plan", || plans.iter().map(CopyPlan::row).collect());
-    Ok(plans)
+    let plan = plan(&gather_facts(session, inventories, from, &wanted), &wanted);
+    session.tally.add_json_field("plan", || plan.destinations().iter().map(DestinationPlan::row).collect());
+    Ok(plan)
 }
 
 /// Returns the copies of the credentials that the source has missed.
@@ -331,7 +337,7 @@ fn newer_credentials(
     session: &Session<'_>,
     inventories: &Inventories,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
 ) -> Vec<NewerCopy> {
     let own_cluster =
         session.clusters().into_iter().find(|cluster| cluster.contains(&source)).unwrap_or_default();
@@ -364,18 +370,18 @@ fn newer_text(source: usize, lines: &[String], remark_prefix: &str) -> String {
 
 /// Like [`plan_text`], but for a screen that is too small for the plan. One `syncHSM all` replaces the commands that
 /// copy single users and keys.
-fn condensed_plan(source: usize, plans: &[CopyPlan], newer: &[String]) -> String {
+fn condensed_plan(source: usize, plans: &[DestinationPlan], newer: &[String]) -> String {
     let rest = newer_text(source, newer, "") + &skipped_lines(plans, "", Items::brief);
     format!("To make the other servers match server {source}:\nserver {source}\nsyncHSM all\nexit\n{rest}")
 }
 
 /// Formats the commands to run. Each line that is not a command begins with `remark_prefix`.
-fn plan_text(source: usize, plans: &[CopyPlan], newer: &[String], remark_prefix: &str) -> String {
+fn plan_text(source: usize, plans: &[DestinationPlan], newer: &[String], remark_prefix: &str) -> String {
     let mut text = format!(
         "{remark_prefix}To make the other servers match server {source}, after loginHSM, with --yes:\n"
     );
-    let lines: Vec<String> = plans.iter().flat_map(CopyPlan::lines).collect();
-    let needs_sync_hsm = plans.iter().any(CopyPlan::needs_sync_hsm);
+    let lines: Vec<String> = plans.iter().flat_map(DestinationPlan::lines).collect();
+    let needs_sync_hsm = plans.iter().any(DestinationPlan::needs_sync_hsm);
     if !lines.is_empty() {
         text.push_str(&format!("server {source}\n{}\nexit\n", lines.join("\n")));
     } else if newer.is_empty() && !needs_sync_hsm {
@@ -390,7 +396,11 @@ fn plan_text(source: usize, plans: &[CopyPlan], newer: &[String], remark_prefix:
 }
 
 /// Formats the lines about objects that need manual repair.
-fn skipped_lines(plans: &[CopyPlan], remark_prefix: &str, format_items: fn(&Items) -> String) -> String {
+fn skipped_lines(
+    plans: &[DestinationPlan],
+    remark_prefix: &str,
+    format_items: fn(&Items) -> String,
+) -> String {
     let line = |to: usize, Skipped { items, reason }: &Skipped| {
         format!("{remark_prefix}Left on server {to}: {}: {reason}\n", format_items(items))
     };

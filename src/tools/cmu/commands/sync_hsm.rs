@@ -1,7 +1,7 @@
 //! The `syncHSM` command.
 //!
 //! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies and
-//! deletions that each destination needs. After a dry run and a confirmation, it makes them. Finally it plans once
+//! deletions that the destinations need. After a dry run and a confirmation, it makes them. Finally it plans once
 //! more, to find out what still differs.
 
 use serde_json::Value;
@@ -13,22 +13,21 @@ use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
 use crate::tools::cmu::caution::confirm_with_banner;
 use crate::tools::cmu::compare::{
-    CopyPlan, Deleting, Inventories, Items, Labels, Missed, Name, Selection, SkipReason, Wanted,
-    fetch_inventories, fit_to_clusters, format_preview, missed_by_source, plan_all, warn_before_plan,
+    Deleting, DestinationPlan, Facts, Inventories, Items, Labels, Missed, Name, Plan, Selection, SkipReason,
+    Wanted, fetch_inventories, format_preview, gather_facts, missed_by_source, plan, warn_before_plan,
     warn_of_locked_cos, warn_of_renumbered_users,
 };
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
-use crate::tools::cmu::transfer::dry_run::DryRun;
+use crate::tools::cmu::transfer::dry_run::dry_run;
 use crate::tools::cmu::transfer::summary::{
     describe_result, findings, format_verdict, json_data, print_plans,
 };
-use crate::tools::cmu::transfer::{TransferProgress, TransferResult, copy_equal_objects, execute_plans};
+use crate::tools::cmu::transfer::{TransferProgress, TransferResult, execute_plan};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::{Argument, Permission};
-use client::interrupt::Interrupt;
 use protocol::Refusal;
 use protocol::direction::Restoring;
 use protocol::masked::InsertKeys;
@@ -113,40 +112,30 @@ impl Action for SyncHsm {
         let inventories = sync.compare_servers()?;
         sync.wanted.selection = self.selection(sync.session, &inventories, source)?;
 
-        let plans = sync.plans(&inventories);
-        sync.covered_users = sync.selected_users(&inventories, &plans);
-        let count_before_dry_run = plans.len();
-        let mut plans = DryRun { session: sync.session, source }.accepted(COMMAND.name, plans)?;
-        if plans.len() < count_before_dry_run {
-            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
-            sync.session.tally.note_differences();
-            fit_to_clusters(sync.session, &inventories, source, &mut plans);
-        }
+        let plan = sync.accepted_plan(&inventories)?;
+        let plans = plan.destinations();
         let covers_all_servers = inventories.missing.is_empty();
 
         print_plans(sync.session, &plans);
         warn_of_locked_cos(sync.session, &inventories, source, &plans);
         sync.show_preview(&inventories, &plans);
-        // The copies need only the plans, and the final comparison fetches new inventories.
+        // The copies need only the plan, and the final comparison fetches new inventories.
         drop(inventories);
 
         if plans.is_empty() {
             // The dry run has failed for every destination.
             return Err(Stop::Servers);
         }
-        if plans.iter().all(CopyPlan::is_empty) {
-            sync.pass_on_history(&plans)?;
+        if plans.iter().all(DestinationPlan::is_empty) {
             // There is nothing to copy, so the first comparison is also the final one.
-            let results: Vec<TransferResult> = plans.iter().map(TransferResult::new).collect();
+            let results = sync.pass_on_history(&plan)?;
             return sync.finish(&results, &plans, covers_all_servers);
         }
 
         confirm_with_banner(sync.session)?;
-        let results = sync.copy(&plans)?;
-        // This follows the copies, because they end the shares that a successor must not inherit.
-        sync.pass_on_history(&plans)?;
-        let remaining_plans = sync.report_and_plan_again(&plans, &results);
-        sync.finish(&results, &remaining_plans, covers_all_servers)
+        let results = sync.copy(&plan)?;
+        let remaining = sync.report_and_plan_again(&plans, &results);
+        sync.finish(&results, &remaining.destinations(), covers_all_servers)
     }
 }
 
@@ -223,7 +212,7 @@ impl SyncRun<'_, '_> {
     }
 
     /// Returns the source's users whom no plan skips, or none if only keys are selected.
-    fn selected_users(&self, inventories: &Inventories, plans: &[CopyPlan]) -> Vec<Name> {
+    fn selected_users(&self, inventories: &Inventories, plans: &[DestinationPlan]) -> Vec<Name> {
         let is_skipped = |name: &Name| plans.iter().any(|plan| plan.skips_user(name));
         match (&self.wanted.selection, inventories.of(self.source)) {
             (Selection::Everything | Selection::Users, Some(source)) => {
@@ -233,23 +222,38 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    /// Returns a plan for each destination that has been compared, and notes what the source has missed.
-    fn plans(&mut self, inventories: &Inventories) -> Vec<CopyPlan> {
-        let Some(from) = inventories.of(self.source) else { return Vec::new() };
+    /// Gathers the facts for a plan, and notes what the source has missed.
+    fn facts<'i>(&mut self, inventories: &'i Inventories) -> Option<Facts<'i>> {
+        let from = inventories.of(self.source)?;
         self.missed = missed_by_source(inventories, from, &self.wanted);
-        plan_all(self.session, inventories, from, &self.wanted)
+        Some(gather_facts(self.session, inventories, from, &self.wanted))
+    }
+
+    /// Returns the plan for the destinations that have passed a dry run.
+    fn accepted_plan(&mut self, inventories: &Inventories) -> Result<Plan, Stop> {
+        let mut facts = self.facts(inventories).ok_or(Stop::Servers)?;
+        let mut accepted = plan(&facts, &self.wanted);
+        self.covered_users = self.selected_users(inventories, &accepted.destinations());
+
+        let findings = dry_run(self.session, COMMAND.name, self.source, &accepted)?;
+        if !findings.dropouts.is_empty() {
+            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
+            self.session.tally.note_differences();
+            facts.destinations.retain(|number| !findings.dropouts.contains(number));
+            accepted = plan(&facts, &self.wanted);
+        }
+        accepted.leave_out_users(&findings.gone_users);
+        Ok(accepted)
     }
 
     /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
     /// the preview is printed as a warning, so that it goes to standard error even if hints are off.
-    fn show_preview(&mut self, inventories: &Inventories, plans: &[CopyPlan]) {
-        if !self.session.wants_diagnostics() || plans.iter().all(CopyPlan::is_empty) {
+    fn show_preview(&mut self, inventories: &Inventories, plans: &[DestinationPlan]) {
+        if !self.session.wants_diagnostics() || plans.iter().all(DestinationPlan::is_empty) {
             return;
         }
-        let copied = plans.iter().flat_map(|plan| &plan.keys).map(|(handle, ..)| *handle);
-        let handles = copied
-            .chain(plans.iter().flat_map(|plan| &plan.deleted_keys).map(|(key, _)| key.handle))
-            .collect();
+        let copied = plans.iter().flat_map(|plan| plan.keys()).map(|key| key.handle);
+        let handles = copied.chain(plans.iter().flat_map(|plan| plan.deleted_keys())).collect();
         let labels = Labels::read(self.session, inventories, &handles);
         let text = format_preview(inventories, self.source, plans, &labels);
         self.session.hint_at_clusters();
@@ -266,34 +270,33 @@ impl SyncRun<'_, '_> {
         }
     }
 
-    fn pass_on_history(&mut self, plans: &[CopyPlan]) -> Result<(), Stop> {
+    /// Executes a plan that changes nothing visible, and so needs no confirmation and has no progress to show.
+    fn pass_on_history(&mut self, plan: &Plan) -> Result<Vec<TransferResult>, Stop> {
         let source = self.source;
         let interrupt = self.session.interrupt.clone();
-        let copying = async |cluster: &mut _| copy_equal_objects(cluster, source, plans, &interrupt).await;
-        Ok(self.session.without_fault_count(copying)?)
+        let progress = TransferProgress::new(0);
+        let execute =
+            async |cluster: &mut _| execute_plan(cluster, source, plan, &[], &progress, &interrupt).await;
+        let (results, _) = self.session.watched(execute)?;
+        Ok(results)
     }
 
-    /// Makes the planned copies while the console shows their progress, and returns the result of each plan.
-    fn copy(&mut self, plans: &[CopyPlan]) -> Result<Vec<TransferResult>, Stop> {
-        let total = plans
-            .iter()
-            .flat_map(|plan| {
-                [plan.users.len(), plan.keys.len(), plan.deleted_users.len(), plan.deleted_keys.len()]
-            })
-            .sum();
+    /// Executes a plan while the console shows its progress, and returns the result of each destination.
+    fn copy(&mut self, plan: &Plan) -> Result<Vec<TransferResult>, Stop> {
+        let counts = |plan: DestinationPlan<'_>| {
+            [
+                plan.users().count(),
+                plan.keys().count(),
+                plan.deleted_users().count(),
+                plan.deleted_keys().len(),
+            ]
+        };
+        let progress = TransferProgress::new(plan.destinations().into_iter().flat_map(counts).sum());
         let clusters = self.session.clusters();
-        let progress = TransferProgress::new(total);
         let interrupt = self.session.interrupt.clone();
         let source = self.source;
         let copied = self.session.counted(
-            async |cluster| {
-                // Ctrl-C must not cut off a request in flight, or the outcome of that copy would be unknown. So the
-                // cluster gets an interrupt that is never raised, and only `execute_plans` watches the real interrupt.
-                let previous_interrupt = cluster.set_interrupt(Interrupt::default());
-                let copied = execute_plans(cluster, source, plans, &clusters, &progress, &interrupt).await;
-                cluster.set_interrupt(previous_interrupt);
-                copied
-            },
+            async |cluster| execute_plan(cluster, source, plan, &clusters, &progress, &interrupt).await,
             |elapsed| progress.text(elapsed),
         );
         let (results, source_failure) = copied?;
@@ -305,9 +308,9 @@ impl SyncRun<'_, '_> {
         Ok(results)
     }
 
-    /// Reports what was copied, compares the servers again, and returns the plans for what still differs. A destination
-    /// that could not be compared gets no plan. After Ctrl-C nothing is compared, so no plans are returned.
-    fn report_and_plan_again(&mut self, plans: &[CopyPlan], results: &[TransferResult]) -> Vec<CopyPlan> {
+    /// Reports what was copied, compares the servers again, and returns the plan for what still differs. That plan
+    /// lacks a destination that could not be compared. After Ctrl-C nothing is compared, so it has no destination.
+    fn report_and_plan_again(&mut self, plans: &[DestinationPlan], results: &[TransferResult]) -> Plan {
         for result in results {
             let text = describe_result(self.session, result);
             self.session.console.print(&text);
@@ -332,15 +335,15 @@ impl SyncRun<'_, '_> {
             self.session.console.print(&text);
         }
         if is_interrupted {
-            return Vec::new();
+            return Plan::default();
         }
 
-        let Ok(inventories) = self.compare_servers() else { return Vec::new() };
+        let Ok(inventories) = self.compare_servers() else { return Plan::default() };
         warn_of_renumbered_users(self.session, &inventories, plans, |destination, name| {
             let results = results.iter().filter(|result| result.destination == destination);
             results.flat_map(|result| &result.failed_users).any(|(failed, _)| failed == name)
         });
-        self.plans(&inventories)
+        self.facts(&inventories).map_or_default(|facts| plan(&facts, &self.wanted))
     }
 
     /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
@@ -348,7 +351,7 @@ impl SyncRun<'_, '_> {
     fn finish(
         &mut self,
         results: &[TransferResult],
-        remaining_plans: &[CopyPlan],
+        remaining_plans: &[DestinationPlan],
         covers_all_servers: bool,
     ) -> Result<(), Stop> {
         let mut are_all_compared = covers_all_servers;

@@ -57,7 +57,7 @@ impl Action for SyncKey {
                 obstacle_to_key(session, Route { source, destination: route.destination }, handle)
             {
                 session.console.print(&format!("syncKey failed: Key {handle}: {reason}\n"));
-                session.tally.left_out(route.destination, &reason);
+                session.tally.left_out(route.destination, &reason.to_string());
                 return Err(Stop::Servers);
             }
             let inserted = copy_and_report(session, route, &destinations, &*self)?;

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::inventory::{Inventory, Name};
-use super::plan::CopyPlan;
+use super::plan::DestinationPlan;
 use super::recent_users::users_of_both;
 use crate::tools::advice::Passwords;
 use crate::tools::cmu::Session;
@@ -20,16 +20,12 @@ pub(in crate::tools::cmu) fn warn_before_plan(
     session: &mut Session<'_>,
     from: &Inventory,
     to: &Inventory,
-    plan: &CopyPlan,
+    plan: &DestinationPlan,
 ) {
-    let mut users: BTreeSet<_> = plan
-        .keys
-        .iter()
-        .filter_map(|(handle, ..)| from.keys.get(*handle))
-        .flat_map(|key| users_of(from, key))
-        .collect();
+    let mut users: BTreeSet<_> =
+        plan.keys().filter_map(|key| from.keys.get(key.handle)).flat_map(|key| users_of(from, key)).collect();
     // A namesake gets none of these keys.
-    for name in plan.users.iter().map(|(_, name, _)| name).chain(&plan.namesakes) {
+    for name in plan.users().map(|user| &user.name).chain(&plan.remainder.namesakes) {
         users.remove(name);
     }
     warn_of_other_credentials(session, from, to, users, "a key to copy");

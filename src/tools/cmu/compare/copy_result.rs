@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use super::recent_users::users_of_both;
-use super::{CopyPlan, Inventories, Name};
+use super::{DestinationPlan, Inventories, Name};
 use crate::tools::advice::{
     SECOND_FACTOR_OPTION, WHO_SIGNS, explain_remaining_differences, remaining_differences, stays_locked,
 };
@@ -104,13 +104,13 @@ pub(in crate::tools::cmu) fn warn_of_other_id(
 pub(in crate::tools::cmu) fn warn_of_renumbered_users(
     session: &mut Session<'_>,
     inventories: &Inventories,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     has_failed: impl Fn(usize, &Name) -> bool,
 ) {
     for plan in plans {
         let Some(to) = inventories.of(plan.destination) else { continue };
-        let copies = plan.users.iter().filter(|(_, name, _)| !has_failed(plan.destination, name));
-        let copies = copies.filter_map(|(id, name, _)| Some((name, *id, to.users.get(name)?.id)));
+        let copies = plan.users().filter(|user| !has_failed(plan.destination, &user.name));
+        let copies = copies.filter_map(|user| Some((&user.name, user.id, to.users.get(&user.name)?.id)));
         let mut renumbered = copies.filter(|(_, original_id, id)| id != original_id);
         if let Some((name, original_id, id)) = renumbered.next() {
             warn_of_other_id(session, name, original_id, (plan.destination, id));
@@ -127,7 +127,7 @@ pub(in crate::tools::cmu) fn warn_of_locked_cos(
     session: &mut Session<'_>,
     inventories: &Inventories,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
 ) {
     let Some(from) = inventories.of(source) else { return };
     let mut locked = BTreeSet::new();

@@ -24,7 +24,7 @@ pub(super) fn fetch_evidence(
     let is_compared = |number: &usize| compared.iter().any(|inventory| inventory.number == *number);
     let is_fellow = |number: &usize| fellows.iter().any(|inventory| inventory.number == *number);
     // If the compared servers are equal, the only question is whether the source is behind its own cluster.
-    let asks_all = fellows.is_empty() || !requests(&Vec::from_iter(compared)).is_empty();
+    let asks_all = fellows.is_empty() || !recall_requests(&Vec::from_iter(compared)).is_empty();
     let mut evidence = Evidence::default();
     let mut failures = Vec::new();
     let mut witnesses = Vec::new();
@@ -38,7 +38,7 @@ pub(super) fn fetch_evidence(
     let next = |past: &Past| {
         (!past.remaining.is_empty()).then(|| RecallPast { users: Vec::new(), keys: past.remaining.clone() })
     };
-    for request in requests(&Vec::from_iter(compared.iter().chain(fellows))) {
+    for request in recall_requests(&Vec::from_iter(compared.iter().chain(fellows))) {
         let scope: Vec<_> = witnesses.iter().map(|(number, _)| *number).collect();
         let responses =
             session.without_fault_count(async |cluster| cluster.read_pages(&scope, request, next).await)?;
@@ -58,7 +58,8 @@ pub(super) fn fetch_evidence(
 
 /// Returns the requests for the keys that differ, and for all users, since any user may have a share of those keys.
 /// There is no request if nothing differs.
-fn requests(all: &[&Inventory]) -> Vec<RecallPast> {
+#[must_use]
+pub fn recall_requests(all: &[&Inventory]) -> Vec<RecallPast> {
     let mut keys = BTreeSet::new();
     visit_differing_keys(all, |_, versions| {
         keys.extend(versions.iter().flatten().map(|key| key.reference()));

@@ -17,13 +17,15 @@ use protocol::user::{UserId, UserType};
 
 /// A user's type and case-folded name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::tools::cmu) struct Name {
+pub struct Name {
     pub(in crate::tools::cmu) user_type: UserType,
     folded: String,
 }
 
 impl Name {
-    pub(in crate::tools::cmu) fn new(user_type: UserType, name: &str) -> Self {
+    /// Returns the name of a user of this type.
+    #[must_use]
+    pub fn new(user_type: UserType, name: &str) -> Self {
         Self { user_type, folded: name.to_ascii_lowercase() }
     }
 
@@ -78,7 +80,7 @@ impl KeyPages {
 }
 
 /// The users and keys of a server.
-pub(in crate::tools::cmu) struct Inventory {
+pub struct Inventory {
     /// The server's number.
     pub(in crate::tools::cmu) number: usize,
     /// The ID that a cluster shares with its clones. Fingerprints can be compared only within such a clone family.
@@ -95,10 +97,9 @@ pub(in crate::tools::cmu) struct Inventory {
 }
 
 impl Inventory {
-    pub(super) fn new(
-        number: usize,
-        UserFingerprints { family, users, certificates }: UserFingerprints,
-    ) -> Self {
+    /// Returns the users and certificates of a server, without keys.
+    #[must_use]
+    pub fn new(number: usize, UserFingerprints { family, users, certificates }: UserFingerprints) -> Self {
         let name = |user: &UserFingerprint| Name::new(user.user_type, &user.name);
         let names = users.iter().map(|user| (user.id, name(user))).collect();
         let users = users.into_iter().filter(|user| user.user_type != UserType::Au);
@@ -114,7 +115,8 @@ impl Inventory {
         }
     }
 
-    pub(super) fn add_keys(&mut self, pages: Vec<KeyFingerprints>) {
+    /// Adds the keys, as the server has sent them.
+    pub fn add_keys(&mut self, pages: Vec<KeyFingerprints>) {
         for page in pages {
             self.unordered.extend(page.unordered);
             self.keys.0.push(page.keys);

@@ -1,8 +1,9 @@
 //! Compares the users and keys of servers, for `compareHSM`, `syncHSM`, and the warnings of `syncKey` and `syncUser`.
 //!
 //! `gather` fetches each server's contents as an [`Inventory`], and `evidence` the past of what differs. `difference`
-//! finds how the inventories differ, and `brief` condenses that for a screen. `plan` lists the copies and deletions that
-//! would make one server match another, and `preview` describes those to the operator.
+//! finds how the inventories differ, and `brief` condenses that for a screen. `membership` gathers what else a `plan`
+//! needs, which lists the copies and deletions that would make the servers match one of them. `preview` describes those
+//! to the operator.
 
 mod brief;
 mod consistency;
@@ -13,6 +14,7 @@ mod evidence;
 mod gather;
 mod inventory;
 mod labels;
+mod membership;
 mod newer_users;
 pub(super) mod others;
 mod plan;
@@ -27,13 +29,19 @@ pub(super) use copy_result::{
     check_copied_key, check_copied_user, warn_of_locked_cos, warn_of_other_id, warn_of_renumbered_users,
 };
 pub(super) use difference::{Difference, find_differences, format_differences, format_servers, json_rows};
+pub use evidence::recall_requests;
 pub(super) use gather::{Inventories, NotCompared, fetch_inventories, logged_in_crypto_user};
-pub(super) use inventory::{Inventory, Name};
+pub use inventory::{Inventory, Name};
 pub(super) use labels::Labels;
+pub(super) use membership::gather_facts;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{
-    CAN_LOG_IN, CertificateChange, CopyPlan, Deleting, HeldBack, Items, Missed, Selection, SkipReason,
-    Skipped, Wanted, fit_to_clusters, missed_by_source, plan_all,
+    Batch, CertificateChange, Conflict, DestinationPlan, HeldBack, Holdout, Items, KeyDeletion, Missed,
+    Obstacle, PlannedKey, PlannedUser, Predecessor, Presence, SkipReason, Skipped, UserDeletion,
+    missed_by_source,
+};
+pub use plan::{
+    Deleting, Facts, ListedMember, Membership, Plan, Selection, Step, UnlistedMember, Wanted, plan,
 };
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;

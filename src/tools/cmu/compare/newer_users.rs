@@ -7,7 +7,7 @@
 use super::difference::newest_credentials;
 use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
-use super::plan::CopyPlan;
+use super::plan::DestinationPlan;
 use crate::tools::advice::{has_same_credentials, supersedes};
 use protocol::direction::{Restoring, Route};
 
@@ -25,7 +25,7 @@ pub(in crate::tools::cmu) fn copies_of_newer_credentials(
     Inventories { compared: all, evidence, .. }: &Inventories,
     source: &Inventory,
     own_cluster: &[usize],
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
 ) -> Vec<NewerCopy> {
     let members: Vec<_> = all.iter().filter(|inventory| own_cluster.contains(&inventory.number)).collect();
     let mut copies = Vec::new();

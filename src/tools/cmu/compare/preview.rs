@@ -9,7 +9,7 @@ use super::difference::{format_servers, group_servers};
 use super::gather::Inventories;
 use super::inventory::{Inventory, Name};
 use super::labels::Labels;
-use super::plan::{CopyPlan, Items};
+use super::plan::{DestinationPlan, Items, PlannedKey, PlannedUser};
 use crate::tools::advice::{KeyUsers, key_user_changes, user_changes};
 use crate::ui::plural::counted;
 use protocol::compare::KeyFingerprint;
@@ -25,7 +25,7 @@ const MAX_ADDITIONS_LENGTH: usize = 400;
 pub(in crate::tools::cmu) fn format_preview(
     inventories: &Inventories,
     source: usize,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     labels: &Labels,
 ) -> String {
     let texts = plans.iter().filter(|plan| !plan.is_empty()).filter_map(|plan| {
@@ -42,7 +42,7 @@ pub(in crate::tools::cmu) fn format_preview(
 struct Preview<'a> {
     from: &'a Inventory,
     to: &'a Inventory,
-    plan: &'a CopyPlan,
+    plan: &'a DestinationPlan<'a>,
     labels: &'a Labels,
 }
 
@@ -50,15 +50,15 @@ impl Preview<'_> {
     /// Returns the counts, and then a line for each kind of copy. Replacements and deletions come last, next to the
     /// prompt.
     fn text(&self) -> String {
-        let users = self.plan.users.iter().filter(|(.., on_conflict)| *on_conflict != OnConflict::Replace);
-        let keys = self.plan.keys.iter().filter(|(_, on_conflict, _)| *on_conflict != OnConflict::Replace);
-        let certificates = self.plan.certificates.iter().filter(|change| !change.is_removal());
+        let users = self.plan.users().filter(|user| user.on_conflict != OnConflict::Replace);
+        let keys = self.plan.keys().filter(|key| key.on_conflict != OnConflict::Replace);
+        let certificates = self.plan.certificates().filter(|change| !change.is_removal());
         let (changed, new): (Vec<_>, Vec<_>) = certificates.partition(|change| change.is_present);
         let [changed_certificates, new_certificates] = [changed, new]
             .map(|changes| Vec::from_iter(changes.into_iter().map(|change| change.label.clone())));
         let added = [
-            Items::Users(users.map(|(_, name, _)| name.clone()).collect()),
-            Items::Keys(keys.map(|(handle, ..)| *handle).collect()),
+            Items::Users(users.map(|user| user.name.clone()).collect()),
+            Items::Keys(keys.map(|key| key.handle).collect()),
             Items::Certificates(new_certificates),
         ];
         let mut replaced: Vec<_> = self.replaced_users().chain(self.replaced_keys()).collect();
@@ -100,7 +100,7 @@ impl Preview<'_> {
     /// Groups the replaced users by what changes.
     fn replaced_users(&self) -> impl Iterator<Item = (String, Items)> + use<> {
         let mut groups = BTreeMap::<String, Vec<Name>>::new();
-        for (_, name, _) in &self.plan.users {
+        for PlannedUser { name, .. } in self.plan.users() {
             if let Some((new, old)) = self.from.details(name).zip(self.to.details(name)) {
                 groups.entry(user_changes(old, new)).or_default().push(name.clone());
             }
@@ -111,24 +111,23 @@ impl Preview<'_> {
     /// Groups the replaced keys by what changes.
     fn replaced_keys(&self) -> impl Iterator<Item = (String, Items)> + use<> {
         let mut groups = BTreeMap::<String, Vec<KeyHandle>>::new();
-        for (handle, ..) in &self.plan.keys {
+        for copy @ PlannedKey { handle, .. } in self.plan.keys() {
             if let Some((new, old)) = self.from.keys.get(*handle).zip(self.to.keys.get(*handle))
                 && new.value == old.value
             {
-                groups.entry(self.key_changes(old, new)).or_default().push(*handle);
+                groups.entry(self.key_changes(copy, old, new)).or_default().push(*handle);
             }
         }
         groups.into_iter().map(|(changes, handles)| (changes, Items::Keys(handles)))
     }
 
-    fn key_changes(&self, old: &KeyFingerprint, new: &KeyFingerprint) -> String {
+    fn key_changes(&self, copy: &PlannedKey, old: &KeyFingerprint, new: &KeyFingerprint) -> String {
         let Self { from, to, labels, .. } = self;
         let old_users = key_users(to, old);
         let mut new_users = key_users(from, new);
-        let is_left_out =
-            |name: &String| self.plan.left_out(new.handle).iter().any(|right| right.user() == Some(name));
+        let is_left_out = |name: &String| copy.terms.left_out.iter().any(|right| right.user() == Some(name));
         new_users.shared_with.retain(|name| old_users.shared_with.contains(name) || !is_left_out(name));
-        let keeps = |part: Kept| self.plan.kept.get(&new.handle).is_some_and(|kept| kept.contains(&part));
+        let keeps = |part: Kept| copy.kept.contains(&part);
         let kept_users =
             old_users.shared_with.iter().filter(|name| keeps(Kept::Right(Right::Share(name.to_string()))));
         new_users.shared_with.extend(kept_users.cloned());

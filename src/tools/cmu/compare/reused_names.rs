@@ -4,16 +4,14 @@
 //! new bob that reaches this HSM, by a copy or by replication. Two rules prevent that: a deleted user's name is reused
 //! on all members of a cluster or on none, and a successor's keys enter no cluster in which her predecessor remains.
 
-use std::collections::BTreeMap;
-
-use super::inventory::{Inventory, Name};
-use super::recent_users::{LOOK_UP_TIMEOUT, successors_on, users_of_each, users_of_key};
+use super::inventory::Name;
+use super::membership::{fetch_membership, members_of};
+use super::plan::{Predecessor, find_predecessors};
+use super::recent_users::{successors_on, users_of_each, users_of_key};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials};
 use crate::tools::cmu::advice::steps::{Steps, current_user};
 use crate::tools::cmu::{Session, Stop};
-use crate::tools::sdk3::format_address;
-use client::cluster::{Peers, Server, authenticated_users_uncounted, peers};
-use protocol::compare::PrintUsers;
+use client::cluster::Peers;
 use protocol::direction::{Evidence, RecallPast, Route};
 use protocol::key::{KeyHandle, ListKeys};
 use protocol::user::UserType;
@@ -120,7 +118,7 @@ pub(in crate::tools::cmu) fn obstacle_to_key(
     session: &mut Session<'_>,
     route: Route,
     handle: KeyHandle,
-) -> Option<String> {
+) -> Option<Predecessor> {
     // If the source does not show its users or the key, or the destination has no login, the copy fails by itself.
     let (source, mut names) = successors_on(session, route.source, |session, names| {
         let evidence = recall_users(session, &[route.source], names);
@@ -136,87 +134,8 @@ pub(in crate::tools::cmu) fn obstacle_to_key(
     }
 
     let evidence = recall_users(session, &[route.source, route.destination], &names);
-    find_obstacles(session, &evidence, (&source, route.destination), &names, |_, _| false)
-        .into_values()
-        .next()
-}
-
-/// Returns the `successors` on the source whose keys must not enter the cluster of `destination`, each with the reason.
-/// `is_planned` tells whether a user will be copied to a server before the keys are.
-pub(super) fn find_obstacles(
-    session: &mut Session<'_>,
-    evidence: &Evidence,
-    (source, destination): (&Inventory, usize),
-    successors: &[Name],
-    is_planned: impl Fn(usize, &Name) -> bool,
-) -> BTreeMap<Name, String> {
-    let mut obstacles = BTreeMap::new();
-    if successors.is_empty() {
-        return obstacles;
-    }
-    let Peers { listed, unlisted } = members_of(session, evidence, destination);
-    for member in listed {
-        for name in successors.iter().filter(|name| !is_planned(member, name)) {
-            if let Some(reason) = obstacle_on(session, evidence, (source, member), name) {
-                obstacles.entry(name.clone()).or_insert(reason);
-            }
-        }
-    }
-
-    // Anybody may list an HSM's users, but only a login shows which of two namesakes it has.
-    let lists = session.watched(async |_| authenticated_users_uncounted(&unlisted, LOOK_UP_TIMEOUT).await);
-    for (dial, users) in unlisted.iter().zip(lists) {
-        let has_name =
-            |name: &Name| users.iter().flatten().any(|user| Name::new(user.user_type, &user.name) == *name);
-        for name in successors.iter().filter(|name| users.is_none() || has_name(name)) {
-            let reason = format!(
-                "{} is not in the configuration, and may still have a deleted user {name}; start the console with \
-                 --all-members",
-                format_address(&dial.hostname, dial.port)
-            );
-            obstacles.entry(name.clone()).or_insert(reason);
-        }
-    }
-    obstacles
-}
-
-/// Returns why a `member` of the destination's cluster must not get the keys of the source's user `name`, if it must not.
-fn obstacle_on(
-    session: &mut Session<'_>,
-    evidence: &Evidence,
-    (source, member): (&Inventory, usize),
-    name: &Name,
-) -> Option<String> {
-    let copy = format!("syncUser {name} {member}");
-    if !evidence.has_asked(member) {
-        let way_on = match session.server(member).is_some_and(Server::is_connected) {
-            true => format!("log in there too, or let a CO copy the new user first: {copy}"),
-            false => "repeat the copy when it answers".to_owned(),
-        };
-        return Some(format!("server {member} may still have a deleted user {name}; {way_on}"));
-    }
-    if !evidence.has_predecessor(&name.account(), Route { source: source.number, destination: member }) {
-        return None;
-    }
-    // Only a CO sees credentials. If they are equal, the deleted user can log in as her successor anyway.
-    let users = session.reply_without_fault_count(member, PrintUsers).map(|it| Inventory::new(member, it));
-    let way_on = match source.details(name).zip(users.as_ref().and_then(|it| it.details(name))) {
-        Some((original, present)) if has_same_credentials(original, present) => return None,
-        Some(_) => format!("first copy the new one: {copy}"),
-        None => format!("let a CO copy the key, or first the new user: {copy}"),
-    };
-    Some(format!("server {member} still has a deleted user {name}, who would get the key; {way_on}"))
-}
-
-/// Returns the members of a server's cluster, including that server.
-pub(super) fn members_of(session: &mut Session<'_>, evidence: &Evidence, number: usize) -> Peers {
-    let config = session.cluster.addresses();
-    let mut members = session.without_fault_count(async |cluster| peers(cluster, &config, number).await);
-    // Two clusters behind tunnels can list the same addresses.
-    members.listed.retain(|it| !evidence.has_asked(*it) || evidence.are_fellows(*it, number));
-    members.listed.push(number);
-    members.listed.sort_unstable();
-    members
+    let membership = fetch_membership(session, &evidence, route, &names);
+    find_predecessors(&evidence, &source, &membership, &names, |_, _| false).into_values().next()
 }
 
 /// Returns what the members of the clusters of `servers` remember of these users, as far as they respond.

@@ -1,9 +1,10 @@
 //! Copies and removes the stored certificates of `syncHSM`, one at a time. An HSM has at most a few dozen.
 
-use crate::tools::cmu::compare::{CertificateChange, CopyPlan};
+use crate::tools::cmu::compare::CertificateChange;
 use client::cluster::{Cluster, PrepareError, PreparedRequest, ServerError};
 use client::copying::Control;
 use protocol::Operation;
+use protocol::direction::Route;
 use protocol::stored_certificate::{
     CertificateVersion, CopyCertificate, ReadCertificate, RepeatCertificateRemoval,
 };
@@ -20,24 +21,23 @@ pub(super) struct CertificateResults {
 
 pub(super) async fn change_certificates(
     cluster: &mut Cluster,
-    source: usize,
-    plan: &CopyPlan,
+    Route { source, destination }: Route,
+    changes: &[CertificateChange],
     control: &Control<'_>,
 ) -> Result<CertificateResults, PrepareError> {
     let mut results = CertificateResults::default();
-    for change @ CertificateChange { id, version, label, .. } in &plan.certificates {
+    for change @ CertificateChange { id, version, label, .. } in changes {
         if control.interrupt.is_raised() {
             break;
         }
         let failure = match *version {
             CertificateVersion::Removed => {
-                send(cluster, plan.destination, RepeatCertificateRemoval { id: *id }).await?
+                send(cluster, destination, RepeatCertificateRemoval { id: *id }).await?
             }
             CertificateVersion::Stored(changes, _) => {
                 match cluster.read(&[source], ReadCertificate { id: *id }).await?.pop() {
                     Some(Ok(certificate)) => {
-                        send(cluster, plan.destination, CopyCertificate { id: *id, changes, certificate })
-                            .await?
+                        send(cluster, destination, CopyCertificate { id: *id, changes, certificate }).await?
                     }
                     unread => unread.and_then(Result::err),
                 }

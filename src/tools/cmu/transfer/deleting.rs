@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ObjectCounts;
-use crate::tools::cmu::compare::{CAN_LOG_IN, CopyPlan, Name};
+use crate::tools::cmu::advice::plan::CAN_LOG_IN;
+use crate::tools::cmu::compare::{Batch, KeyDeletion, Name, UserDeletion};
 use client::cluster::{Choice, Cluster, PrepareError, PreparedRequest, Server, ServerError};
 use client::copying::Control;
 use protocol::Refusal;
 use protocol::key::KeyHandle;
 use protocol::masked::{MAX_BATCH, MaskedObject};
-use protocol::mirror::{DeletionProof, ProveDeletions, RepeatKeyDeletions};
+use protocol::mirror::{DeletionProof, ProveDeletions, RepeatKeyDeletions, RepeatUserDeletion};
 use protocol::search::KeyRef;
 
 /// The result of the deletions on one server.
@@ -22,49 +23,31 @@ pub(super) struct Deletions {
     pub(super) logged_in: Vec<Name>,
 }
 
-/// When a key is deleted; see [`CopyPlan::deleted_first`].
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Phase {
-    BeforeCopies,
-    AfterCopies,
-}
-
-/// The deletions of some plans, in progress.
+/// The deletions of a plan, in progress.
 pub(super) struct Deleter<'a> {
-    plans: &'a [CopyPlan],
     control: &'a Control<'a>,
-    /// The result of each plan that has deletions, by its destination.
+    /// The result of each destination on which a deletion has been tried.
     pub(super) results: BTreeMap<usize, Deletions>,
-}
-
-impl Phase {
-    fn includes(self, plan: &CopyPlan, key: &KeyRef) -> bool {
-        plan.deleted_first.contains(&key.handle) == (self == Self::BeforeCopies)
-    }
+    /// The number of keys that each destination should have lost by now.
+    due_keys: BTreeMap<usize, usize>,
 }
 
 impl<'a> Deleter<'a> {
-    pub(super) fn new(plans: &'a [CopyPlan], control: &'a Control<'a>) -> Self {
-        let deleting = plans.iter().filter(|plan| plan.has_deletions());
-        Self {
-            plans,
-            control,
-            results: deleting.map(|plan| (plan.destination, Deletions::default())).collect(),
-        }
+    pub(super) fn new(control: &'a Control<'a>) -> Self {
+        Self { control, results: BTreeMap::new(), due_keys: BTreeMap::new() }
     }
 
     pub(super) async fn delete_keys(
         &mut self,
         cluster: &mut Cluster,
-        phase: Phase,
+        batch: &Batch<KeyDeletion>,
     ) -> Result<(), PrepareError> {
         let mut by_prover = BTreeMap::<usize, BTreeSet<KeyRef>>::new();
-        for (key, prover) in self
-            .plans
-            .iter()
-            .flat_map(|plan| plan.deleted_keys.iter().filter(|(key, _)| phase.includes(plan, key)))
-        {
-            by_prover.entry(*prover).or_default().insert(*key);
+        for (destination, deletions) in batch {
+            *self.due_keys.entry(*destination).or_default() += deletions.len();
+            for KeyDeletion { key, prover } in deletions {
+                by_prover.entry(*prover).or_default().insert(*key);
+            }
         }
         for (prover, keys) in by_prover {
             let mut remaining = Vec::from_iter(keys);
@@ -73,11 +56,11 @@ impl<'a> Deleter<'a> {
                 match cluster.read(&[prover], ProveDeletions { keys }).await?.pop() {
                     Some(Ok(DeletionProof { object, count })) => {
                         let proven: Vec<_> = remaining.drain(..count.clamp(1, remaining.len())).collect();
-                        self.delete_proven(cluster, &object, self.wanted(&proven, prover, phase)).await?;
+                        self.delete_proven(cluster, &object, wanted(batch, &proven, prover)).await?;
                     }
                     Some(Err(error)) => {
                         let reason = format!("server {prover} has not proved the deletion: {error}");
-                        for (number, keys) in self.wanted(&std::mem::take(&mut remaining), prover, phase) {
+                        for (number, keys) in wanted(batch, &std::mem::take(&mut remaining), prover) {
                             keys.iter().for_each(|key| self.fail_key(number, key, reason.clone()));
                         }
                     }
@@ -88,41 +71,33 @@ impl<'a> Deleter<'a> {
         Ok(())
     }
 
-    /// Returns whether any key that a plan deletes before its copies is still there.
-    pub(super) fn has_left_keys(&self, plan: &CopyPlan) -> bool {
-        self.results
-            .get(&plan.destination)
-            .is_some_and(|result| result.deleted.keys < plan.deleted_first.len())
+    /// Returns whether a destination still has a key that the steps so far were to delete.
+    pub(super) fn has_left_keys(&self, destination: usize) -> bool {
+        let deleted = self.results.get(&destination).map_or(0, |result| result.deleted.keys);
+        self.due_keys.get(&destination).is_some_and(|due| deleted < *due)
     }
 
     /// Deletes each user on all planned members of a cluster, or on none.
     pub(super) async fn delete_users(
         &mut self,
         cluster: &mut Cluster,
+        batch: &Batch<UserDeletion>,
         clusters: &[Vec<usize>],
     ) -> Result<(), PrepareError> {
         for members in clusters {
-            let plans: Vec<_> =
-                self.plans.iter().filter(|plan| members.contains(&plan.destination)).collect();
-            let names: BTreeSet<_> = plans.iter().flat_map(|plan| plan.deleted_users.keys()).collect();
-            for name in names {
+            let mut by_name = BTreeMap::<&Name, Vec<_>>::new();
+            for (destination, deletions) in batch.iter().filter(|(number, _)| members.contains(number)) {
+                for UserDeletion { name, request } in deletions {
+                    by_name.entry(name).or_default().push((*destination, request));
+                }
+            }
+            for (name, holders) in by_name {
                 if !self.control.interrupt.is_raised() {
-                    self.delete_user(cluster, name, &plans).await?;
+                    self.delete_user(cluster, name, &holders).await?;
                 }
             }
         }
         Ok(())
-    }
-
-    /// Returns those of `keys` that each destination is to delete on the proof of `prover`.
-    fn wanted(&self, keys: &[KeyRef], prover: usize, phase: Phase) -> Vec<(usize, Vec<KeyRef>)> {
-        let of_plan = |plan: &CopyPlan| {
-            let is_planned = |key: &&KeyRef| {
-                phase.includes(plan, key) && plan.deleted_keys.binary_search(&(**key, prover)).is_ok()
-            };
-            (plan.destination, Vec::from_iter(keys.iter().filter(is_planned).copied()))
-        };
-        self.plans.iter().map(of_plan).filter(|(_, keys)| !keys.is_empty()).collect()
     }
 
     async fn delete_proven(
@@ -155,14 +130,14 @@ impl<'a> Deleter<'a> {
         Ok(())
     }
 
+    /// `holders` has the request for each member that is to lose the user.
     async fn delete_user(
         &mut self,
         cluster: &mut Cluster,
         name: &Name,
-        plans: &[&CopyPlan],
+        holders: &[(usize, &RepeatUserDeletion)],
     ) -> Result<(), PrepareError> {
-        let holders =
-            || plans.iter().filter_map(|plan| Some((plan.destination, plan.deleted_users.get(name)?)));
+        let holders = || holders.iter().copied();
         let Some((_, first)) = holders().next() else { return Ok(()) };
         // The members may know the user by different identities.
         let mut request = PreparedRequest::new(first.clone())?;
@@ -207,4 +182,13 @@ impl<'a> Deleter<'a> {
     fn result(&mut self, number: usize) -> &mut Deletions {
         self.results.entry(number).or_default()
     }
+}
+
+/// Returns those of `keys` that each destination is to delete on the proof of `prover`.
+fn wanted(batch: &Batch<KeyDeletion>, keys: &[KeyRef], prover: usize) -> Vec<(usize, Vec<KeyRef>)> {
+    let of_destination = |(destination, deletions): (&usize, &Vec<KeyDeletion>)| {
+        let is_planned = |key: &KeyRef| deletions.binary_search(&KeyDeletion { key: *key, prover }).is_ok();
+        (*destination, Vec::from_iter(keys.iter().copied().filter(is_planned)))
+    };
+    batch.iter().map(of_destination).filter(|(_, keys)| !keys.is_empty()).collect()
 }

@@ -2,72 +2,80 @@
 
 use std::collections::BTreeSet;
 
-use crate::tools::cmu::compare::CopyPlan;
+use crate::tools::cmu::compare::{DestinationPlan, Plan};
 use crate::tools::cmu::failure::{default_context, failure_lines};
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::{PreparedRequest, ServerError};
 use protocol::masked::{ExtractUser, InsertKeys, InsertUser};
+use protocol::user::UserId;
 use protocol::{Operation, Refusal};
 
 /// A failure, with the number of the server that has failed: the source or a destination.
 type ServerFailure = (usize, ServerError);
 
-pub(in crate::tools::cmu) struct DryRun<'a, 'b> {
-    pub(in crate::tools::cmu) session: &'a mut Session<'b>,
-    pub(in crate::tools::cmu) source: usize,
+/// What a dry run has found.
+#[derive(Default)]
+pub(in crate::tools::cmu) struct Findings {
+    /// The destinations for which the dry run has failed. A destination may reject a copy, for example, because the copy
+    /// needs approvals.
+    pub(in crate::tools::cmu) dropouts: BTreeSet<usize>,
+    /// The planned users whom another client has deleted from the source since the comparison, each with a destination.
+    pub(in crate::tools::cmu) gone_users: BTreeSet<(usize, UserId)>,
+}
+
+/// Does a dry run for each destination of a plan, and prints the failures.
+pub(in crate::tools::cmu) fn dry_run(
+    session: &mut Session<'_>,
+    command: &'static str,
+    source: usize,
+    plan: &Plan,
+) -> Result<Findings, Stop> {
+    let mut run = DryRun { session, source, findings: Findings::default() };
+    let mut reported_servers = BTreeSet::new();
+    for plan in plan.destinations() {
+        let Some((number, failure)) = run.dry_run_plan(plan)? else { continue };
+        run.findings.dropouts.insert(plan.destination);
+        // The source may fail for several destinations, but is reported only once.
+        if reported_servers.insert(number) {
+            let text = failure_lines(command, default_context, run.session.server(number), &failure);
+            run.session.console.print(&text);
+        }
+    }
+    Ok(run.findings)
+}
+
+struct DryRun<'a, 'b> {
+    session: &'a mut Session<'b>,
+    source: usize,
+    findings: Findings,
 }
 
 impl DryRun<'_, '_> {
-    /// Does a dry run for each plan, and drops the plans for which it fails. A destination may reject a copy, for
-    /// example, because the copy needs approvals.
-    pub(in crate::tools::cmu) fn accepted(
-        &mut self,
-        command: &'static str,
-        plans: Vec<CopyPlan>,
-    ) -> Result<Vec<CopyPlan>, Stop> {
-        let mut accepted = Vec::new();
-        let mut reported_servers = BTreeSet::new();
-        for mut plan in plans {
-            let Some((number, failure)) = self.dry_run_plan(&mut plan)? else {
-                accepted.push(plan);
-                continue;
-            };
-            // The source may fail for several plans, but is reported only once.
-            if reported_servers.insert(number) {
-                let text = failure_lines(command, default_context, self.session.server(number), &failure);
-                self.session.console.print(&text);
-            }
-        }
-        Ok(accepted)
-    }
-
-    /// Does a plan's dry run, and returns the first failure, if any. The dry run is only a sample: an empty request to
-    /// insert keys if the plan has keys, and one user if the plan has users.
-    fn dry_run_plan(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
-        let key_failure = match plan.keys.is_empty() {
-            true => None,
-            false => self.dry_run_on(plan.destination, InsertKeys { copies: Vec::new() })?,
+    /// Does a destination's dry run, and returns the first failure, if any. The dry run is only a sample: an empty
+    /// request to insert keys if the plan has keys, and one user if the plan has users.
+    fn dry_run_plan(&mut self, plan: DestinationPlan<'_>) -> Result<Option<ServerFailure>, Stop> {
+        let key_failure = match plan.keys().next() {
+            None => None,
+            Some(_) => self.dry_run_on(plan.destination, InsertKeys { copies: Vec::new() })?,
         };
         let user_failure = self.dry_run_user(plan)?;
         Ok(key_failure.or(user_failure))
     }
 
-    /// Does a dry run with the plan's first user. If another client has deleted that user from the source since the
-    /// comparison, the user is removed from the plan, and the next user is tried.
-    fn dry_run_user(&mut self, plan: &mut CopyPlan) -> Result<Option<ServerFailure>, Stop> {
-        while let Some(&(id, _, on_conflict)) = plan.users.first() {
-            let source = self.source;
-            let extracted = self
-                .session
-                .watched(async |cluster| cluster.read(&[source], ExtractUser { id }).await)?
-                .pop();
-            match extracted {
+    /// Does a dry run with the plan's first user whom the source still has.
+    fn dry_run_user(&mut self, plan: DestinationPlan<'_>) -> Result<Option<ServerFailure>, Stop> {
+        let source = self.source;
+        for user in plan.users() {
+            let extract = ExtractUser { id: user.id };
+            match self.session.watched(async |cluster| cluster.read(&[source], extract).await)?.pop() {
                 Some(Ok(object)) => {
-                    let planned = plan.user_terms.get(&id).cloned();
-                    return self
-                        .dry_run_on(plan.destination, InsertUser { object, existing: on_conflict, planned });
+                    let insert =
+                        InsertUser { object, existing: user.on_conflict, planned: Some(user.terms.clone()) };
+                    return self.dry_run_on(plan.destination, insert);
                 }
-                Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => drop(plan.users.remove(0)),
+                Some(Err(ServerError::Refused(Refusal::NoSuchUser))) => {
+                    self.findings.gone_users.insert((plan.destination, user.id));
+                }
                 Some(Err(failure)) => {
                     self.session.tally.failed(source, &failure);
                     return Ok(Some((source, failure)));

@@ -7,20 +7,20 @@ use serde_json::{Value, json};
 use super::{CertificateResults, Deletions, ObjectCounts, TransferResult};
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{
-    CopyPlan, Deleting, Items, Name, Selection, SkipReason, Skipped, format_servers,
+    Deleting, DestinationPlan, Items, Name, Selection, SkipReason, Skipped, format_servers,
 };
 use crate::ui::plural::counted;
 use protocol::key::KeyHandle;
 
 /// Prints what will and will not be copied to each server, and deleted there.
-pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[CopyPlan]) {
+pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[DestinationPlan]) {
     let mut text = String::new();
     for plan in plans {
         let server_name = session.server(plan.destination).map(ToString::to_string).unwrap_or_default();
-        let counts = ObjectCounts { users: plan.users.len(), keys: plan.keys.len() };
-        let bytes: u64 = plan.keys.iter().map(|(.., size)| u64::from(*size)).sum();
-        let certificates = plan.copied_certificates().len();
-        let items = match (!plan.has_copies(), plan.keys.is_empty()) {
+        let counts = ObjectCounts { users: plan.users().count(), keys: plan.keys().count() };
+        let bytes: u64 = plan.keys().map(|key| u64::from(key.size)).sum();
+        let certificates = plan.certificates().filter(|change| !change.is_removal()).count();
+        let items = match (!plan.has_copies(), counts.keys == 0) {
             (true, _) if certificates > 0 => "no user or key to copy".to_owned(),
             (true, _) => "nothing to copy".to_owned(),
             (false, true) => format!("{} to copy", format_counts(counts)),
@@ -46,13 +46,13 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Cop
 /// Returns a line for each selected reason why the plans leave objects alone. What holds for several servers is said once.
 pub(in crate::tools::cmu) fn findings(
     session: &Session<'_>,
-    plans: &[CopyPlan],
+    plans: &[DestinationPlan],
     is_selected: fn(&SkipReason) -> bool,
     format_items: fn(&Items) -> String,
 ) -> Vec<String> {
     let mut lines = Vec::new();
     let mut said: Vec<&Skipped> = Vec::new();
-    for skipped @ Skipped { items, reason } in plans.iter().flat_map(|plan| &plan.skipped) {
+    for skipped @ Skipped { items, reason } in plans.iter().flat_map(|plan| plan.skipped) {
         if said.contains(&skipped) || !is_selected(reason) {
             continue;
         }
@@ -132,7 +132,7 @@ pub(in crate::tools::cmu) fn format_verdict(
     server_name: &str,
     source: usize,
     selection: &Selection,
-    remaining: Option<&CopyPlan>,
+    remaining: Option<&DestinationPlan>,
 ) -> String {
     let items = match selection {
         Selection::Everything => "users and keys".to_owned(),
@@ -155,7 +155,7 @@ pub(in crate::tools::cmu) fn format_verdict(
 /// Returns a destination's `data` for `--output json`. `remaining` is as for [`format_verdict`].
 pub(in crate::tools::cmu) fn json_data(
     result: &TransferResult,
-    remaining: Option<&CopyPlan>,
+    remaining: Option<&DestinationPlan>,
     deleting: Deleting,
 ) -> Value {
     let deletions = || result.deletions.iter();
@@ -166,7 +166,7 @@ pub(in crate::tools::cmu) fn json_data(
     let certificate = result.certificates.failed.iter();
     let certificate =
         certificate.map(|(label, reason)| json!({ "certificate": label, "text": reason.to_string() }));
-    let skipped = remaining.map(|remaining| remaining.skipped.as_slice()).unwrap_or_default();
+    let skipped = remaining.map(|remaining| remaining.skipped).unwrap_or_default();
     let mut data = json!({
         "copied_users": result.copied.users,
         "copied_keys": result.copied.keys,
@@ -174,7 +174,7 @@ pub(in crate::tools::cmu) fn json_data(
         "bytes": result.bytes,
         "failed": users.chain(keys).chain(certificate).collect::<Vec<_>>(),
         "left": skipped.iter().flat_map(Skipped::rows).collect::<Vec<_>>(),
-        "alike": remaining.is_some_and(CopyPlan::is_fulfilled),
+        "alike": remaining.is_some_and(DestinationPlan::is_fulfilled),
     });
     let CertificateResults { copied, removed, .. } = result.certificates;
     if let Some(fields) = data.as_object_mut().filter(|_| (copied, removed) != (0, 0)) {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HeldBack, Name, Planner, SkipReason};
+use super::{Conflict, HeldBack, Name, PlannedKey, PlannedUser, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
 use protocol::direction::{Kept, Objection, Planned};
@@ -12,40 +12,45 @@ use protocol::right::Right;
 use protocol::user::{MAX_USERS, UserType};
 
 /// The decision about one object: its copy, `None` if it needs no copy, or the reason why it must not be copied.
-type Decision = Result<Option<(OnConflict, Planned)>, SkipReason>;
+type Decision<T> = Result<Option<T>, SkipReason>;
 
 impl Planner<'_> {
     pub(super) fn plan_users(&mut self) {
         let mut user_count = self.destination.user_count();
         for (name, user) in &self.source.users {
             let Some(details) = &user.details else { continue };
+            let copy = |on_conflict, terms| PlannedUser {
+                id: user.id,
+                name: name.clone(),
+                on_conflict,
+                terms,
+                keys_of_successor: None,
+            };
             match self.user_action(name, details) {
                 // With a quorum for user management, even this copy would need approvals.
                 Ok(None) if self.evidence.has_user_quorum(self.route.destination) => {}
                 Ok(None) => {
                     let terms = self.evidence.plan_life(&name.account(), self.route);
-                    self.plan.equal_users.extend(terms.map(|terms| (user.id, terms)));
+                    self.draft.equal_users.extend(terms.map(|terms| copy(OnConflict::Compare, terms)));
                 }
                 Ok(Some((OnConflict::Compare, _))) if user_count >= MAX_USERS => {
-                    self.skip_user(name, conflict("the server has no capacity for more users"));
+                    self.skip_user(name, SkipReason::Conflict(Conflict::NoCapacityForUsers));
                 }
                 Ok(Some((on_conflict, terms))) => {
                     user_count = user_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
-                    self.plan.users.push((user.id, name.clone(), on_conflict));
-                    self.plan.user_terms.insert(user.id, terms);
-                    if self.evidence.has_namesakes(&name.account(), self.route) {
-                        self.plan.successors.insert(user.id, Vec::new());
-                    }
+                    let keys_of_successor =
+                        self.evidence.has_namesakes(&name.account(), self.route).then(Vec::new);
+                    self.draft.users.push(PlannedUser { keys_of_successor, ..copy(on_conflict, terms) });
                 }
                 Err(reason) => self.skip_user(name, reason),
             }
         }
     }
 
-    fn user_action(&self, name: &Name, details: &UserDetails) -> Decision {
+    fn user_action(&self, name: &Name, details: &UserDetails) -> Decision<(OnConflict, Planned)> {
         let present = self.destination.details(name);
         if present.is_some_and(|present| stays_locked(details, present)) {
-            return Err(conflict("locked on the destination: unlock with changePswd"));
+            return Err(SkipReason::Conflict(Conflict::Locked));
         }
         if present.is_some_and(|present| has_same_credentials(details, present)) {
             return Ok(None);
@@ -55,10 +60,10 @@ impl Planner<'_> {
         let terms = self.evidence.plan_user(&account, self.route, self.wanted.restoring);
         let is_outdated = present.is_some_and(|present| has_newer_credentials(present, details));
         let outdated = || {
-            conflict(if self.evidence.are_fellows(self.route.source, self.route.destination) {
-                "the destination has newer credentials, which the source has missed"
+            SkipReason::Conflict(if self.evidence.are_fellows(self.route.source, self.route.destination) {
+                Conflict::MissedCredentials
             } else {
-                "the destination has newer credentials, which only syncUser replaces"
+                Conflict::NewerCredentials
             })
         };
         let terms = terms.map_err(|objection| match self.held_back(None, objection) {
@@ -76,19 +81,14 @@ impl Planner<'_> {
             return Err(outdated());
         }
         if is_successor && self.uses_surplus_key(name) {
-            return Err(conflict(
-                "a deleted namesake has keys on the destination that the source lacks, and can still log in there; \
-                 syncUser hands over those that she owns, and ends her shares of the others",
-            ));
+            return Err(SkipReason::Conflict(Conflict::NamesakeHasKeys));
         }
         if self.is_registered_key_taken(name, details) {
-            return Err(conflict("another user on the destination has the same registered key"));
+            return Err(SkipReason::Conflict(Conflict::RegisteredKeyTaken));
         }
         match present {
             // An HSM refuses to replace a user who is logged in.
-            Some(_) if self.login == Some(name) => Err(conflict(
-                "this console is logged in to the destination as this user: log in as another CO",
-            )),
+            Some(_) if self.login == Some(name) => Err(SkipReason::Conflict(Conflict::OwnLogin)),
             Some(_) => Ok(Some((OnConflict::Replace, terms))),
             None => Ok(Some((OnConflict::Compare, terms))),
         }
@@ -97,10 +97,10 @@ impl Planner<'_> {
     /// Returns whether a user of the destination owns or shares a key that the source lacks, and that the plan leaves.
     fn uses_surplus_key(&self, name: &Name) -> bool {
         let Self { source, destination, .. } = self;
-        let deleted = &self.plan.deleted_keys;
+        let deleted = &self.draft.deleted_keys;
         let is_surplus = |key: &&KeyFingerprint| {
             source.keys.get(key.handle).is_none_or(|original| original.value != key.value)
-                && deleted.binary_search_by_key(&key.handle, |(deleted, _)| deleted.handle).is_err()
+                && deleted.binary_search_by_key(&key.handle, |deletion| deletion.key.handle).is_err()
         };
         let mut surplus = destination.keys.iter().filter(is_surplus);
         surplus
@@ -113,7 +113,7 @@ impl Planner<'_> {
             let both = self.source.details(name).zip(self.destination.details(name));
             both.is_some_and(|(original, present)| has_same_credentials(original, present))
         };
-        let is_copied = |name: &Name| self.plan.users.iter().any(|(_, copied, _)| copied == name);
+        let is_copied = |name: &Name| self.draft.users.iter().any(|user| user.name == *name);
         let names = self.source.users.keys();
         let namesakes = names.filter(|name| self.evidence.has_namesakes(&name.account(), self.route));
         namesakes.filter(|name| !is_equal(name) && !is_copied(name)).cloned().collect()
@@ -138,14 +138,14 @@ impl Planner<'_> {
         let source = self.source;
         let mut present: BTreeMap<KeyHandle, &KeyFingerprint> =
             self.destination.keys.iter().map(|key| (key.handle, key)).collect();
-        for (key, _) in &self.plan.deleted_keys {
-            present.remove(&key.handle);
+        for deletion in &self.draft.deleted_keys {
+            present.remove(&deletion.key.handle);
         }
-        let copied_users = self.plan.users.iter().map(|(_, name, _)| name);
+        let copied_users = self.draft.users.iter().map(|user| &user.name);
         let available_users: BTreeSet<Name> =
             self.destination.users.keys().chain(copied_users).cloned().collect();
         let mut key_count = present.len();
-        self.plan.namesakes = self.namesakes();
+        self.draft.remainder.namesakes = self.namesakes();
 
         let selection = &self.wanted.selection;
         for key in
@@ -153,27 +153,27 @@ impl Planner<'_> {
         {
             match self.key_action(key, present.get(&key.handle).copied(), &available_users) {
                 Ok(None) => {}
-                Ok(Some((OnConflict::Compare, _))) if key_count >= MAX_KEYS => {
-                    self.skip_key(key.handle, conflict("the server has no capacity for more keys"));
+                Ok(Some(PlannedKey { on_conflict: OnConflict::Compare, .. })) if key_count >= MAX_KEYS => {
+                    self.skip_key(key.handle, SkipReason::Conflict(Conflict::NoCapacityForKeys));
                 }
-                Ok(Some((on_conflict, terms))) => {
-                    key_count = key_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
-                    self.plan.keys.push((key.handle, on_conflict, key.size));
-                    self.plan.key_terms.insert(key.handle, terms);
-                    self.note_successors_of(key);
+                Ok(Some(copy)) => {
+                    key_count =
+                        key_count.saturating_add(usize::from(copy.on_conflict == OnConflict::Compare));
+                    self.draft.keys.push(copy);
                 }
                 Err(reason) => self.skip_key(key.handle, reason),
             }
         }
+        self.note_keys_of_successors();
     }
 
-    fn note_successors_of(&mut self, key: &KeyFingerprint) {
-        let source = self.source;
-        for (id, keys) in &mut self.plan.successors {
-            let is_successor = |name: &Name| source.name(*id) == Some(name);
-            if source.owner(key).into_iter().chain(source.shared_with(key)).any(is_successor) {
-                keys.push(key.handle);
-            }
+    fn note_keys_of_successors(&mut self) {
+        let Self { source, draft, .. } = self;
+        for user in &mut draft.users {
+            let Some(handles) = &mut user.keys_of_successor else { continue };
+            let copied = draft.keys.iter().filter_map(|copy| source.keys.get(copy.handle));
+            let own = copied.filter(|key| key.owner == user.id || key.shared_with.contains(&user.id));
+            handles.extend(own.map(|key| key.handle));
         }
     }
 
@@ -184,8 +184,15 @@ impl Planner<'_> {
         key: &KeyFingerprint,
         present: Option<&KeyFingerprint>,
         available_users: &BTreeSet<Name>,
-    ) -> Decision {
+    ) -> Decision<PlannedKey> {
         let source = self.source;
+        let copy = |on_conflict, terms, kept| PlannedKey {
+            handle: key.handle,
+            on_conflict,
+            size: key.size,
+            terms,
+            kept,
+        };
         let owner = source.owner(key);
         if let Some(present) = present
             && !self.needs_replacing(key, present)?
@@ -193,7 +200,7 @@ impl Planner<'_> {
             if key.withdrawals != present.withdrawals
                 && let Some(terms) = self.evidence.plan_history(key.reference(), self.route)
             {
-                self.plan.equal_keys.insert(key.handle, (terms, key.size));
+                self.draft.equal_keys.push(copy(OnConflict::Compare, terms, Vec::new()));
             }
             return Ok(None);
         }
@@ -202,45 +209,45 @@ impl Planner<'_> {
         let plan = plan.map_err(|objection| self.held_back(None, objection))?;
         let is_given = |name: &&Name| !plan.planned.left_out.contains(&Right::Share(name.account().name));
         let users = owner.into_iter().chain(source.shared_with(key).into_iter().filter(is_given));
-        if let Some(name) = users.clone().find(|name| self.plan.namesakes.contains(name)) {
-            return Err(conflict(format!("its user {name} is another user of that name on the destination")));
+        if let Some(name) = users.clone().find(|name| self.draft.remainder.namesakes.contains(name)) {
+            return Err(SkipReason::Conflict(Conflict::UserIsNamesake(name.clone())));
         }
-        let absent: BTreeSet<String> =
-            users.filter(|name| !available_users.contains(name)).map(ToString::to_string).collect();
+        let absent = BTreeSet::from_iter(users.filter(|name| !available_users.contains(name)).cloned());
         if !absent.is_empty() {
-            let absent = absent.into_iter().collect::<Vec<_>>().join(", ");
-            return Err(conflict(format!("its users are missing on the destination: {absent}")));
+            return Err(SkipReason::Conflict(Conflict::UsersMissing(Vec::from_iter(absent))));
         }
 
         if owner.into_iter().chain(source.shared_with(key)).any(|it| !self.destination.users.contains_key(it))
         {
-            self.plan.without_users.insert(key.handle);
+            self.draft.remainder.without_users.insert(key.handle);
         }
         for (right, objection) in plan.held_back {
             self.skip_key(key.handle, self.held_back(Some(right), objection));
         }
-        for kept in plan.kept {
-            if let Kept::Right(Right::Share(name)) = &kept {
+        for kept in &plan.kept {
+            if let Kept::Right(Right::Share(name)) = kept {
                 let sharee = Name::new(UserType::Cu, name);
-                self.plan.kept_sharees.extend((!source.users.contains_key(&sharee)).then_some(sharee));
+                self.draft
+                    .remainder
+                    .kept_sharees
+                    .extend((!source.users.contains_key(&sharee)).then_some(sharee));
             }
             self.skip_key(key.handle, SkipReason::Kept(kept.clone()));
-            self.plan.kept.entry(key.handle).or_default().push(kept);
         }
         let on_conflict = if present.is_some() { OnConflict::Replace } else { OnConflict::Compare };
-        Ok((!plan.is_needless).then_some((on_conflict, plan.planned)))
+        Ok((!plan.is_needless).then(|| copy(on_conflict, plan.planned, plan.kept)))
     }
 
     /// Returns whether the destination's key differs from the source's. Fails if no copy can replace it.
     fn needs_replacing(&self, key: &KeyFingerprint, present: &KeyFingerprint) -> Result<bool, SkipReason> {
         let Self { source, destination, .. } = self;
         if present.value != key.value {
-            return Err(conflict("another key has this handle on the destination: repair it manually"));
+            return Err(SkipReason::Conflict(Conflict::HandleTaken));
         }
         // A key with an M value above 1 is changed only with a quorum's approval, and the HSM counts those changes.
         // It refuses a copy with a lower count, because that copy would undo an approved change.
         if present.m_value > 1 && key.approved_changes() < present.approved_changes() {
-            return Err(conflict("the destination's copy has an approved change that the source lacks"));
+            return Err(SkipReason::Conflict(Conflict::ApprovedChange));
         }
         Ok((present.attributes, present.m_value, present.approved)
             != (key.attributes, key.m_value, key.approved)
@@ -252,8 +259,4 @@ impl Planner<'_> {
         let is_source_behind = self.evidence.are_fellows(self.route.source, objection.witness);
         SkipReason::HeldBack(HeldBack { right, objection, is_source_behind })
     }
-}
-
-fn conflict(reason: impl Into<String>) -> SkipReason {
-    SkipReason::Conflict(reason.into())
 }

@@ -1,8 +1,9 @@
 //! Finds what the source of a copy has missed in its own cluster. A clone that matches such a source still lacks a part
 //! of that cluster.
 
-use super::{Deleting, Inventories, Inventory, Items, Name, Selection, Wanted, plan};
+use super::{Deleting, Draft, Inventory, Items, Name, Selection, SkipReason, Wanted};
 use crate::tools::advice::has_newer_credentials;
+use crate::tools::cmu::compare::Inventories;
 use protocol::compare::KeyFingerprint;
 use protocol::direction::{Restoring, Route};
 use protocol::key::KeyHandle;
@@ -53,17 +54,19 @@ pub(in crate::tools::cmu) fn missed_by_source(
             owner.is_some_and(|owner| wanted.selection.has_keys_of(owner))
         };
 
-        let back = plan([member, source], evidence, &everything, None);
-        let deleted = back.deleted_on_source().filter(|_| wanted.deleting == Deleting::AsSource);
-        let users = back.users.iter().map(|(_, name, _)| name).filter(is_newer_user);
+        let back = Draft::new([member, source], evidence, &everything, None);
+        let deleted = back.remainder.skipped.iter().filter(|it| it.reason == SkipReason::DeletedOnSource);
+        let deleted = deleted.map(|it| &it.items).filter(|_| wanted.deleting == Deleting::AsSource);
+        let users = back.users.iter().map(|user| &user.name).filter(is_newer_user);
         let users =
             users.chain(deleted.clone().flat_map(Items::users)).filter(|_| wanted.selection.has_users());
-        let keys = back.keys.iter().map(|(handle, ..)| handle).filter(is_newer_key);
+        let keys = back.keys.iter().map(|key| &key.handle).filter(is_newer_key);
         let keys = keys.chain(deleted.clone().flat_map(Items::keys)).filter(is_wanted_key);
         let mut items = vec![Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
         if wanted.selection.has_certificates() {
-            let removed = deleted.clone().flat_map(Items::certificates).cloned().collect();
-            items.extend([back.copied_certificates(), Items::Certificates(removed)]);
+            let copied = back.certificates.iter().map(|change| &change.label);
+            let removed = deleted.clone().flat_map(Items::certificates);
+            items.push(Items::Certificates(copied.chain(removed).cloned().collect()));
         }
         let items = Items::merged(items.iter());
         let has_deletions = deleted.count() > 0;

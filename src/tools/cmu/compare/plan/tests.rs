@@ -1,8 +1,11 @@
+use std::collections::BTreeMap;
+
 use super::{
-    CopyPlan, Deleting, Evidence, Inventory, Items, Name, Restoring, Selection, SkipReason, Skipped, Wanted,
-    plan,
+    Conflict, Deleting, Facts, Inventory, Items, Name, Plan, Restoring, Selection, SkipReason, Skipped,
+    Wanted, plan,
 };
 use protocol::compare::{KeyFingerprint, UserDetails, UserFingerprint, UserFingerprints};
+use protocol::direction::Evidence;
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::user::{UserId, UserType};
@@ -43,17 +46,25 @@ fn inventory(number: usize, users: Vec<UserFingerprint>, keys: Vec<KeyFingerprin
     inventory
 }
 
-fn conflict(handle: u32, reason: &str) -> Skipped {
-    Skipped { items: Items::Keys(vec![KeyHandle(handle)]), reason: SkipReason::Conflict(reason.to_owned()) }
+fn conflict(handle: u32, conflict: Conflict) -> Skipped {
+    Skipped { items: Items::Keys(vec![KeyHandle(handle)]), reason: SkipReason::Conflict(conflict) }
 }
 
-fn plan_copies(from: &Inventory, to: &Inventory, selection: &Selection, login: Option<&Name>) -> CopyPlan {
+fn plan_copies(from: &Inventory, to: &Inventory, selection: &Selection, login: Option<&Name>) -> Plan {
     let wanted =
         Wanted { selection: selection.clone(), restoring: Restoring::Nothing, deleting: Deleting::Nothing };
-    plan([from, to], &Evidence::default(), &wanted, login)
+    let facts = Facts {
+        source: from,
+        compared: std::slice::from_ref(to),
+        destinations: [to.number].into(),
+        evidence: &Evidence::default(),
+        logins: login.map(|name| (to.number, name.clone())).into_iter().collect(),
+        memberships: BTreeMap::new(),
+    };
+    plan(&facts, &wanted)
 }
 
-fn everything(from: &Inventory, to: &Inventory) -> CopyPlan {
+fn everything(from: &Inventory, to: &Inventory) -> Plan {
     plan_copies(from, to, &Selection::Everything, None)
 }
 
@@ -62,13 +73,14 @@ fn users_come_before_their_keys_and_nothing_is_deleted() {
     let from = inventory(0, vec![user(3, "alice", 1), user(5, "bob", 1)], vec![key(6, 5, 1), key(7, 3, 1)]);
     let to = inventory(2, vec![user(3, "ALICE", 2), user(4, "carl", 1)], vec![key(9, 4, 1)]);
     let plan = everything(&from, &to);
+    let plan = plan.destinations()[0];
     assert_eq!(plan.lines(), ["syncUser 3 2", "syncUser 5 2", "syncKey 6 2", "syncKey 7 2"]);
-    assert_eq!(plan.users[0].2, OnConflict::Replace);
+    assert_eq!(plan.users().next().unwrap().on_conflict, OnConflict::Replace);
     let skipped: Vec<_> =
         plan.skipped.iter().map(|skipped| (skipped.items.text(), skipped.reason.clone())).collect();
     let only_there = |items: &str| (items.to_owned(), SkipReason::OnlyOnDestination);
     assert_eq!(skipped, [only_there("User carl(CU)"), only_there("Key 9")]);
-    assert!(everything(&from, &from).is_fulfilled());
+    assert!(everything(&from, &from).destinations()[0].is_fulfilled());
 }
 
 #[test]
@@ -78,20 +90,17 @@ fn destructive_copies_are_left_for_manual_repair() {
     let from = inventory(0, users(), vec![key(6, 3, 1), approved(1), key(8, 4, 1)]);
     let to = inventory(1, users(), vec![key(6, 3, 2), approved(2), key(8, 3, 1)]);
     let plan = everything(&from, &to);
-    assert_eq!(plan.keys, [(KeyHandle(8), OnConflict::Replace, 300)], "another owner");
-    assert_eq!(
-        plan.skipped,
-        [
-            conflict(6, "another key has this handle on the destination: repair it manually"),
-            conflict(7, "the destination's copy has an approved change that the source lacks"),
-        ]
-    );
+    let plan = plan.destinations()[0];
+    let keys = Vec::from_iter(plan.keys().map(|key| (key.handle, key.on_conflict, key.size)));
+    assert_eq!(keys, [(KeyHandle(8), OnConflict::Replace, 300)], "another owner");
+    assert_eq!(plan.skipped, [conflict(6, Conflict::HandleTaken), conflict(7, Conflict::ApprovedChange),]);
     let alone = inventory(1, vec![user(3, "alice", 1)], Vec::new());
     let plan = plan_copies(&from, &alone, &Selection::Keys, None);
-    assert_eq!(plan.skipped, [conflict(8, "its users are missing on the destination: bob(CU)")]);
+    let plan = plan.destinations()[0];
+    assert_eq!(plan.skipped, [conflict(8, Conflict::UsersMissing(vec![Name::new(UserType::Cu, "bob")]))]);
     assert!(!plan.is_fulfilled());
     let bob = Selection::KeysOf(Name::new(UserType::Cu, "bob"));
-    assert_eq!(plan_copies(&from, &to, &bob, None).lines(), ["syncKey 8 1"]);
+    assert_eq!(plan_copies(&from, &to, &bob, None).destinations()[0].lines(), ["syncKey 8 1"]);
 }
 
 #[test]
@@ -100,5 +109,6 @@ fn the_logged_in_user_is_not_replaced() {
     let to = inventory(1, vec![user(3, "alice", 2)], vec![]);
     let alice = Name::new(UserType::Cu, "alice");
     let plan = plan_copies(&from, &to, &Selection::Everything, Some(&alice));
+    let plan = plan.destinations()[0];
     assert!(plan.is_empty() && !plan.is_fulfilled());
 }
