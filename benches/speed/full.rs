@@ -3,19 +3,16 @@
 use std::time::{Duration, Instant};
 
 use client::cluster::Cluster;
-use client::interrupt::Interrupt;
 use futures_util::future::join_all;
 use protocol::Secret;
 use protocol::attribute::{Attribute, SetAttribute, Value};
 use protocol::key::MAX_KEYS;
 use protocol::key::{GenerateKey, KeyHandle, KeySpec, Template};
-use protocol::session::Login;
 use protocol::user::MAX_USERS;
 use protocol::user::{CreateUser, UserType};
 use tokio::runtime::Runtime;
-use wire::Limits;
 
-use super::hsms::{Hsms, PASSWORD, add_keys, send};
+use super::hsms::{Hsms, add_keys, send};
 use super::rounds::{Comparison, Row};
 
 /// The changes in one round.
@@ -45,11 +42,7 @@ pub(crate) fn compare() -> Vec<Row> {
 /// Creates users up to the HSM's limit.
 async fn fill_with_users(hsms: &Hsms) {
     let officers = join_all((0..4).map(async |officer| {
-        let mut cluster = Cluster::new(hsms.dials(), Limits::default(), Interrupt::default());
-        cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
-        let name = "admin".to_owned();
-        let password = Secret::new(PASSWORD.to_owned());
-        send(&mut cluster, Login { user_type: UserType::Co, name, password, second_factor: None }).await;
+        let mut cluster = hsms.officer().await;
         // The CO, the appliance user and alice already exist.
         for number in (officer..MAX_USERS - 3).step_by(4) {
             let name = format!("user{number}");

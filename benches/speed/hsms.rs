@@ -80,11 +80,19 @@ impl Hsms {
 
     /// Connects, and logs in as the crypto user.
     pub(crate) async fn alice(&self) -> Cluster {
+        self.log_in(UserType::Cu, "alice", "alicepw1").await
+    }
+
+    /// Connects, and logs in as the CO.
+    pub(crate) async fn officer(&self) -> Cluster {
+        self.log_in(UserType::Co, "admin", PASSWORD).await
+    }
+
+    async fn log_in(&self, user_type: UserType, name: &str, password: &str) -> Cluster {
         let mut cluster = Cluster::new(self.dials(), Limits::default(), Interrupt::default());
         cluster.open(&cluster.server_numbers(), |_| (), |_, _| ()).await;
-        let name = "alice".to_owned();
-        let password = Secret::new("alicepw1".to_owned());
-        send(&mut cluster, Login { user_type: UserType::Cu, name, password, second_factor: None }).await;
+        let password = Secret::new(password.to_owned());
+        send(&mut cluster, Login { user_type, name: name.to_owned(), password, second_factor: None }).await;
         cluster
     }
 

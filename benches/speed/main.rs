@@ -20,6 +20,7 @@ mod durable;
 mod echo;
 mod fan_out;
 mod full;
+mod growth;
 mod hsms;
 mod jce;
 mod listing;
@@ -54,6 +55,7 @@ const COMPARISONS: &[Named] = &[
     ("durable", durable::compare),
     ("full", full::compare),
     ("drift", drift::compare),
+    ("growth", growth::compare),
     ("mirror", mirror::compare),
     ("rehearsal", rehearsal::compare),
     ("distant", distant::compare),

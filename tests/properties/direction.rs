@@ -84,7 +84,7 @@ fn whether_a_copy_ends_a_right_on_member_2() {
         ("01 deleteUser bob; 2 sync 0", "6/bob", true),
         ("01 deleteUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
         ("01 deleteUser bob; 01 createUser bob; 4 sync 0; 2 sync 4", "6/bob", true),
-        ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0; 2 sync 0", "6/bob", true),
+        ("01 deleteUser bob; 01 createUser bob; 2 lose bob; 2 sync 0", "6/bob", true),
         ("01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 syncKey 7 4; 2 sync 0", "7/bob", true),
         (
             "01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 unshare 7 bob; 4 sync 0; 2 sync 4",
@@ -99,6 +99,12 @@ fn whether_a_copy_ends_a_right_on_member_2() {
         (
             "01 create 7; 4 sync 0; 01 share 7 bob; 2 sync 0; 01 unshare 7 bob; 4 share 7 carol; 4 unshare 7 carol; 4 sync 0; 2 sync 4",
             "7/bob",
+            true,
+        ),
+        // A successor's share waits for a member that is down, and the end of another share does not.
+        (
+            "01 deleteUser bob; 01 createUser bob; 01 share 6 bob; 01 unshare 6 carol; 3 down; 2 sync 0",
+            "6/carol",
             true,
         ),
         // Exact copies end any right.

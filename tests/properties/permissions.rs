@@ -156,6 +156,7 @@ fn user_rows(caller: Caller) -> Vec<Row> {
         (Request::DescribePartition(DescribePartition), ANYBODY),
         (Request::ListMembers(ListMembers), ANYBODY),
         (Request::ListUsers(ListUsers), ANYBODY),
+        (Request::ListLives(protocol::direction::ListLives), ANYBODY),
         (Request::GetCertificate(GetCertificate { kind: CertificateKind::CustomerRoot }), ANYBODY),
         (Request::GetDigest(digest), ANYBODY),
         (model::login(own_type, "caller", true), ANYBODY),

@@ -108,10 +108,8 @@ impl ExecRun {
 /// the name also has the namespace of the IDs. A program and the ancestors that it can see are in the same one.
 #[cfg(target_os = "linux")]
 fn socket_name(process: &Process) -> String {
-    use std::os::unix::fs::MetadataExt;
-
-    let namespace = std::fs::metadata("/proc/self/ns/pid").map_or_default(|namespace| namespace.ino());
-    format!("cloudhsm-exec-{namespace}-{}-{}", process.id, process.start)
+    let namespace = std::fs::read_link("/proc/self/ns/pid").unwrap_or_default();
+    format!("cloudhsm-exec-{}-{}-{}", namespace.display(), process.id, process.start)
 }
 
 #[cfg(target_os = "linux")]
@@ -125,13 +123,16 @@ fn listen(this: &Process) -> io::Result<UnixListener> {
 /// on which the ancestor itself listens.
 #[cfg(target_os = "linux")]
 fn connect(ancestor: &Process) -> Option<UnixStream> {
-    use nix::sys::socket::{getsockopt, sockopt::PeerCredentials};
-    use rustix::net::{self, AddressFamily, SocketAddrUnix, SocketFlags, SocketType};
+    use std::os::fd::AsRawFd;
 
-    let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
-    let socket = net::socket_with(AddressFamily::UNIX, SocketType::STREAM, flags, None).ok()?;
-    net::connect(&socket, &SocketAddrUnix::new_abstract_name(socket_name(ancestor).as_bytes()).ok()?).ok()?;
-    // This uses nix, not rustix. A listener in another container has the process ID 0, which rustix cannot represent.
+    use nix::sys::socket::{
+        self, AddressFamily, SockFlag, SockType, UnixAddr, getsockopt, sockopt::PeerCredentials,
+    };
+
+    let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
+    let socket = socket::socket(AddressFamily::Unix, SockType::Stream, flags, None).ok()?;
+    socket::connect(socket.as_raw_fd(), &UnixAddr::new_abstract(socket_name(ancestor).as_bytes()).ok()?)
+        .ok()?;
     let listener = getsockopt(&socket, PeerCredentials).ok()?.pid();
     (u32::try_from(listener) == Ok(ancestor.id)).then(|| socket.into())
 }

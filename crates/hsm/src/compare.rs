@@ -182,10 +182,12 @@ impl Hsm {
 }
 
 /// Returns the number of bytes that the dots which a copy carries take in its masked object, and a digest of the
-/// withdrawals. A stamp counts microseconds, so the sum of each right's latest stamp is digest enough.
+/// withdrawals. A stamp counts microseconds, so the sum of each right's latest stamp is digest enough. The number
+/// of shares is added, because the fingerprint does not show a share that waits for its user.
 fn summarize_dots(record: &Record) -> (usize, u64) {
     let of_copies = serialized_size(&record.copies().open_by_copy()).unwrap_or_default();
-    record.withdrawals().fold((of_copies, 0), |(size, digest), entry @ (_, dots)| {
+    let shares = record.known_rights().filter(|right| right.user().is_some() && record.holds(right));
+    record.withdrawals().fold((of_copies, shares.map(|_| 1).sum()), |(size, digest), entry @ (_, dots)| {
         (
             size.saturating_add(serialized_size(entry).unwrap_or_default()),
             digest.wrapping_add(dots.latest_stamp()),

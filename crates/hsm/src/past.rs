@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Accepted, Context, Decide, Hsm, RuleResult};
 use protocol::Refusal;
-use protocol::direction::{Account, KeyPast, MAX_RECALLED, Past, RecallPast, UserPast};
+use protocol::direction::{Account, KeyPast, ListLives, Lives, MAX_RECALLED, Past, RecallPast, UserPast};
 use protocol::key::KeyHandle;
 use protocol::quorum::Service;
 use protocol::search::KeyRef;
@@ -31,6 +31,13 @@ impl Decide for RecallPast {
         }
         past.remaining = keys.collect();
         Ok(Accepted::read(past))
+    }
+}
+
+impl Decide for ListLives {
+    fn decide(&self, context: &Context<'_>) -> RuleResult<Lives> {
+        let Hsm { users, lives, .. } = context.hsm;
+        Ok(Accepted::read(users.iter().map(|(id, user)| (user.account(), lives.of(*id))).collect()))
     }
 }
 

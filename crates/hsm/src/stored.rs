@@ -28,7 +28,8 @@ use protocol::mutual_tls::MutualTls;
 use protocol::stored_certificate::CertificateId;
 use protocol::user::UserId;
 
-/// The current format of the events of one decision. Appending a variant to [`Event`](crate::Event) raises it.
+/// The current format of the events of one decision. Appending a variant to [`Event`](crate::Event) raises it, and
+/// so does one of any enum within an event, such as the reply of a new operation.
 pub const EVENTS: u8 = 7;
 
 /// The current format of a snapshot, which is an [`Hsm`] and a list of tagged sections.
@@ -116,3 +117,6 @@ impl Hsm {
 pub(crate) fn decode_exact<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
     postcard::from_bytes_exact(bytes).ok()
 }
+
+#[cfg(test)]
+mod variants;

@@ -8,7 +8,7 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::audit::Opcode;
-use super::hash::sha256_of;
+use super::hash::{sha256, sha256_of};
 use super::{Accepted, Context, Decide, Event, Hsm, RuleResult};
 use protocol::Operation;
 use protocol::Refusal;
@@ -61,9 +61,18 @@ impl Hsm {
     }
 
     pub(super) fn certificate_prints(&self) -> BTreeMap<CertificateId, CertificatePrint> {
-        let label = |id| self.certificates.get(id).map_or_default(|certificate| certificate.label.clone());
-        let versions = self.certificate_versions().into_iter();
-        versions.map(|(id, version)| (id, CertificatePrint { version, label: label(id) })).collect()
+        let print = |id, version| match self.certificates.all.get(&id) {
+            None => {
+                CertificatePrint { version, label: String::new(), key_id: Vec::new(), fingerprint: [0; 4] }
+            }
+            Some(certificate) => {
+                let [a, b, c, d, ..] = sha256(&certificate.value);
+                let label = certificate.label.clone();
+                let key_id = certificate.id.clone();
+                CertificatePrint { version, label, key_id, fingerprint: [a, b, c, d] }
+            }
+        };
+        self.certificate_versions().into_iter().map(|(id, version)| (id, print(id, version))).collect()
     }
 
     /// Returns whether replication from another member would add, change or remove a certificate of this HSM.

@@ -134,7 +134,7 @@ pub struct KeyFingerprint {
     /// [approved changes](Self::approved_changes) in the other bits.
     pub approved: u32,
     /// A digest of the withdrawals of the key's rights. Equal keys differ in it if one HSM has missed both a grant and a
-    /// withdrawal of the same right.
+    /// withdrawal of the same right, or if only one HSM has a share that waits for its user.
     pub withdrawals: u64,
     /// The approximate size in bytes of the key's masked object, the encrypted form in which HSMs copy it.
     pub size: u32,

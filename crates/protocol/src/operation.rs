@@ -31,7 +31,7 @@ use super::derivation::DeriveKey;
 use super::device::{
     DescribeHsm, DescribePartition, HsmDescription, ListMembers, Member, PartitionDescription,
 };
-use super::direction::{Past, RecallPast};
+use super::direction::{ListLives, Lives, Past, RecallPast};
 use super::fence::{FenceKey, Fenced};
 use super::import::{ImportKey, ImportedKey};
 use super::key::{
@@ -353,4 +353,5 @@ operations! {
     ResetCredentials  -> (),                  OfficerOrSelf, Change,  0x09,   UserManagement;
     CopyCertificate   -> (),                  Officer,       Change,  0x100a, -;
     RepeatCertificateRemoval -> (),           Officer,       Change,  0x100b, -;
+    ListLives         -> Lives,               Public,        None,    -,      -;
 }

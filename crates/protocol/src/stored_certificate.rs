@@ -55,8 +55,30 @@ pub enum CertificateVersion {
 pub struct CertificatePrint {
     /// The version, which tells who is behind.
     pub version: CertificateVersion,
-    /// The label, which is empty if the certificate was removed.
+    /// The label. This field and the next two are empty if the certificate was removed.
     pub label: String,
+    /// The ID of the certificate's key.
+    pub key_id: Vec<u8>,
+    /// The first bytes of the SHA-256 hash of the DER, by which a person can tell two certificates apart.
+    pub fingerprint: [u8; 4],
+}
+
+impl CertificatePrint {
+    /// Returns the hash of the content, or `None` if the certificate was removed.
+    #[must_use]
+    pub fn content(&self) -> Option<&[u8; 32]> {
+        match &self.version {
+            CertificateVersion::Stored(_, content) => Some(content),
+            CertificateVersion::Removed => None,
+        }
+    }
+
+    /// Returns whether two certificates share a label or a key's ID, so that an application may find the wrong one.
+    #[must_use]
+    pub fn is_rival_of(&self, other: &Self) -> bool {
+        (!self.label.is_empty() && self.label == other.label)
+            || (!self.key_id.is_empty() && self.key_id == other.key_id)
+    }
 }
 
 /// Stores a certificate, replacing any with the same ID.

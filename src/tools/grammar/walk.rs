@@ -67,12 +67,12 @@ impl Walk {
     /// Assigns a word to the next argument in the order of the declarations. An argument with a flag is skipped if the
     /// word is not that flag. For example, in `[-k] <key-handle>`, the word `7` skips `-k` and is the handle.
     fn take_in_order(&mut self, word: &str) -> WordRole {
-        if let Some(switch) = self.open_switches().into_iter().find(|it| it.flag == Some(word)) {
-            // Only the switches that are declared after this one are still suggested.
+        if let Some(option) = self.open_options().into_iter().find(|it| it.flag == Some(word)) {
+            // Only the options that are declared after this one are still suggested.
             let after =
-                self.rest.iter().position(|argument| argument.is(switch)).map_or(0, |index| index + 1);
+                self.rest.iter().position(|argument| argument.is(option)).map_or(0, |index| index + 1);
             self.rest = self.rest.get(after..).unwrap_or_default();
-            return WordRole::Flag(switch);
+            return WordRole::Flag(option);
         }
         while let Some((argument, rest)) = self.rest.split_first() {
             self.rest = rest;
@@ -85,14 +85,14 @@ impl Walk {
         WordRole::Stray
     }
 
-    /// Returns the switches at the end of the declarations that the line lacks. Once all required positional arguments
-    /// are given, these switches may come in any order. Until then, the list is empty.
-    pub(super) fn open_switches(&self) -> Vec<&'static Argument> {
+    /// Returns the options at the end of the declarations that the line lacks. Once all required positional arguments
+    /// are given, these options may come in any order. Until then, the list is empty.
+    pub(super) fn open_options(&self) -> Vec<&'static Argument> {
         if self.rest.iter().any(|argument| argument.need == Need::Required) {
             return Vec::new();
         }
-        let last_switches = self.arguments.iter().rev().take_while(|argument| argument.kind == Kind::Switch);
-        last_switches.filter(|switch| !self.has(switch)).collect()
+        let last_options = self.arguments.iter().rev().take_while(|argument| argument.flag.is_some());
+        last_options.filter(|option| !self.has(option)).collect()
     }
 
     /// Returns what may come next. If the order is free, the required arguments are listed before the optional ones.

@@ -77,8 +77,12 @@ impl<'a> SessionCore<'a> {
 
     /// Returns the members that have missed the change which the servers `done` have just made.
     pub(crate) fn missed_members(&mut self, done: &[usize]) -> MissedMembers {
-        let config = self.config.clone().unwrap_or_else(|| self.cluster.addresses());
+        let config = self.config_with_disabled_entries();
         self.watched(async |cluster| MissedMembers::of_commit(cluster, &config, done).await)
+    }
+
+    pub(crate) fn config_with_disabled_entries(&self) -> Config {
+        self.config.clone().unwrap_or_else(|| self.cluster.addresses())
     }
 
     /// Makes this session supply `known`, the data that Tab completes from, with its servers and keys.

@@ -27,8 +27,17 @@ fn send<O: Operation + Clone>(family: &Family, cluster: usize, operation: O) -> 
 }
 
 fn store(family: &Family, cluster: usize, id: u8, label: &str) -> bool {
-    let certificate =
-        StoredCertificate { label: label.to_owned(), value: vec![1], ..StoredCertificate::default() };
+    store_version(family, cluster, id, (label, ""), 1)
+}
+
+/// Stores a certificate with a label and a key's ID, whose DER is the one byte `value`.
+fn store_version(family: &Family, cluster: usize, id: u8, (label, key_id): (&str, &str), value: u8) -> bool {
+    let certificate = StoredCertificate {
+        label: label.to_owned(),
+        id: key_id.into(),
+        value: vec![value],
+        ..StoredCertificate::default()
+    };
     send(
         family,
         cluster,
@@ -126,6 +135,81 @@ fn what_the_clone_has_removed_or_changed_is_named_with_its_repair() {
     store(&family, EAST, 3, "removed");
     family.play(NIGHT).with_code(0);
     assert_eq!(labels(&family, WEST), ["newer", "removed"]);
+}
+
+fn ids(family: &Family, cluster: usize) -> Vec<u8> {
+    stored(family, cluster).into_keys().collect()
+}
+
+#[test]
+fn a_renewed_certificate_waits_for_the_removal_of_the_old_one() {
+    for renewed in [("web", "key"), ("web", "other key"), ("new label", "key")] {
+        let family = Family::start();
+        store_version(&family, EAST, 1, ("web", "key"), 1);
+        family.play(NIGHT).with_code(0);
+        remove(&family, EAST, 1);
+        store_version(&family, EAST, 2, renewed, 2);
+
+        for _ in 0..2 {
+            let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
+            assert!(log.contains("same label or ID; the source has removed that one"), "{log}");
+            assert_eq!(ids(&family, WEST), [1]);
+        }
+        family.play(NIGHT).with_code(0);
+        assert_eq!(ids(&family, WEST), [2]);
+    }
+}
+
+#[test]
+fn a_rival_that_the_clone_has_stored_is_named_and_keeps_the_old_certificate_too() {
+    let family = Family::start();
+    store_version(&family, EAST, 1, ("old", "key"), 1);
+    family.play(NIGHT).with_code(0);
+    store_version(&family, WEST, 9, ("web", ""), 9);
+    remove(&family, EAST, 1);
+    store_version(&family, EAST, 2, ("web", "key"), 2);
+
+    let log = family.play(NIGHT).with_code(4).stderr;
+
+    // This is the SHA-256 hash of the byte 9.
+    assert!(
+        log.contains("its label is \"web\", and its SHA-256 fingerprint begins with 2B:4C:34:2F"),
+        "{log}"
+    );
+    assert!(log.contains("\"old\": the deletion waits until its replacement is copied"), "{log}");
+    assert_eq!(ids(&family, WEST), [1, 9]);
+    remove(&family, WEST, 9);
+    family.play(NIGHT).with_code(0);
+    assert_eq!(ids(&family, WEST), [2]);
+}
+
+#[test]
+fn rivals_that_are_on_the_clone_already_are_named_unless_the_source_has_both() {
+    let family = Family::start();
+    store_version(&family, EAST, 1, ("web", "key"), 1);
+    store_version(&family, EAST, 2, ("web", "key"), 2);
+    store_version(&family, EAST, 3, ("", ""), 3);
+    store_version(&family, WEST, 4, ("", ""), 4);
+    family.play("server 0\nsyncHSM all\nsyncHSM all").with_code(0);
+
+    remove(&family, EAST, 1);
+    let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
+
+    assert!(log.contains("not changed: Certificate \"web\": another certificate"), "{log}");
+    family.play("server 0\nsyncHSM all -delete").with_code(0);
+    assert_eq!(ids(&family, WEST), [2, 3, 4]);
+}
+
+#[test]
+fn the_clone_keeps_one_of_two_equal_certificates_if_the_source_does() {
+    let family = Family::start();
+    assert!((1..=2).all(|id| store(&family, EAST, id, "twice")));
+    family.play(NIGHT).with_code(0);
+
+    remove(&family, EAST, 1);
+    family.play(NIGHT).with_code(0);
+
+    assert_eq!(ids(&family, WEST), [2]);
 }
 
 #[test]

@@ -9,6 +9,8 @@ use testutils::cluster::CO_PASSWORD;
 use testutils::family::{Family, key_tool};
 use testutils::process::{Process, cli, console, run, utf8};
 
+use super::reused_names::sharing_with;
+
 const ALICE: &str = "CU alice crypto123";
 
 /// Returns the servers that have a user or a key whose row contains this text.
@@ -210,7 +212,8 @@ fn a_user_and_her_namesake_get_none_of_each_others_keys() {
     let family = Family::start();
     key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
     family.administer(0, "deleteUser CU bob\ncreateUser CU bob crypto456").with_code(0);
-    family.play_on(0, ALICE, "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
+    family.play("server 0\nsyncHSM all keys").with_code(0);
+    family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
 
     let output = family.play("server 0\nsyncHSM all").with_code(4).stdout;
     assert!(output.contains("User bob(CU): a deleted namesake has keys on the destination"), "{output}");
@@ -285,15 +288,18 @@ fn a_successor_keeps_what_was_shared_with_her_again() {
 #[test]
 fn a_successor_whose_copy_fails_leaves_her_keys_to_nobody() {
     let family = with_successor("crypto456");
+    family.play("server 0\nsyncHSM all keys").with_code(0);
     family.play_on(0, ALICE, "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
+    key_tool(&family.clusters[0].config(), "alice", "genSymKey -t 31 -s 32 -l hers -u 5").with_code(0);
     // The deleted user is logged in on only one member, to which the other would replicate the key.
     let mut application = Process::start(&mut console(&[utf8(&family.config_of(3))]));
     application.send("loginHSM CU bob crypto123\n");
     application.wait_for("loginHSM success");
 
     let output = family.play("server 0\nsyncHSM all -delete").with_code(4).stdout;
-    assert!(output.contains("Key 6: one of its users is another user of that name"), "{output}");
-    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+    assert!(output.contains(": one of its users is another user of that name"), "{output}");
+    assert_eq!([servers_with(&family, "hers"), sharing_with(&family, "bob")], [[0, 1]; 2]);
+    assert_eq!(servers_with(&family, "renamed"), [0, 1, 2, 3]);
 
     application.end().with_code(0);
     for _ in 0..2 {

@@ -91,7 +91,7 @@ fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
     let Exited { stdout: output, stderr: log, .. } = family.play(MIRROR).with_code(4);
     assert!(output.contains("not deleted: User bob(CU): the deletion has failed on server 3"), "{output}");
     assert_eq!(servers_with(&family, "CU bob"), [2, 3]);
-    let closed = family.play(&format!("server 0\n{}", steps(&log, "Log the deleted users out"))).with_code(0);
+    let closed = family.play(&format!("server 0\n{}", steps(&log, "Log these users out"))).with_code(0);
     assert!(closed.stdout.contains("server3>closeSessions CU bob"), "{}", closed.stdout);
     drop(bob);
 

@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use testutils::cluster::CO_PASSWORD;
-use testutils::family::Family;
+use testutils::family::{Family, key_tool};
 use testutils::process::{Exited, cli, console, kmu, run, utf8};
 use testutils::random::{SeededRandom, seed};
 
@@ -20,7 +20,7 @@ fn ignoring(config: &Path, line: &str) -> Exited {
     run(console(&options).arg(config), &format!("loginHSM CO admin {CO_PASSWORD}\n{line}\n"))
 }
 
-fn run_cli(config: &Path, command: &str) -> Exited {
+pub(super) fn run_cli(config: &Path, command: &str) -> Exited {
     let mut program = cli(&["--config", utf8(config)]);
     for prefix in ["", "DESTINATION_"] {
         program.env(format!("{prefix}CLOUDHSM_ROLE"), "admin");
@@ -34,11 +34,18 @@ fn create_in_cli(family: &Family) -> Exited {
     run_cli(&family.clusters[0].path("cloudhsm-pkcs11.cfg"), command)
 }
 
-/// Returns a family in which bob's successor shares key 6, which has been renamed. The clone has the deleted bob.
+/// Returns a family in which bob's successor has a share of key 6, which the clone lacks. The clone has the deleted bob.
 fn with_successors_share(password: &str) -> Family {
     let family = with_successor(password);
-    family.play_on(0, "CU alice crypto123", "shareKey 6 bob 1\nsetAttribute 6 3 renamed").with_code(0);
+    family.play("server 0\nsyncHSM all keys").with_code(0);
+    family.play_on(0, "CU alice crypto123", "shareKey 6 bob 1").with_code(0);
     family
+}
+
+/// Returns the servers on which key 6 is shared with a user.
+pub(super) fn sharing_with(family: &Family, name: &str) -> Vec<usize> {
+    let is_shared = |row: &String| row.starts_with("6 ") && row.contains(name);
+    (0..4).filter(|server| family.contents(*server).iter().any(is_shared)).collect()
 }
 
 #[test]
@@ -102,11 +109,11 @@ fn no_copy_enters_a_cluster_in_which_any_member_has_the_deleted_user() {
         let silent = family.play_with(&["--allow-unreachable", "--on-error", "continue"], &lines).stdout;
         assert!(silent.contains("server 3 may still have a deleted user"), "{silent}");
         family.restart(3);
-        assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+        assert_eq!(sharing_with(&family, "bob"), [0, 1]);
 
         let repair = steps(&refused, "first copy the new one");
         family.play(&format!("server 0\n{repair}\n{copy}\n{copy}")).with_code(0);
-        assert_eq!(servers_with(&family, "renamed"), [0, 1, 2]);
+        assert_eq!(sharing_with(&family, "bob"), [0, 1, 2]);
     }
 }
 
@@ -118,10 +125,10 @@ fn key_replicate_waits_for_the_successor_too() {
 
     let refused = run_cli(&config, copy).with_code(1).stdout;
 
-    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+    assert_eq!(sharing_with(&family, "bob"), [0, 1]);
     run_cli(&config, steps(&refused, "first copy the new user").trim_end_matches('"')).with_code(0);
     run_cli(&config, copy).with_code(0);
-    assert_eq!(servers_with(&family, "renamed"), [0, 1, 2, 3]);
+    assert_eq!(sharing_with(&family, "bob"), [0, 1, 2, 3]);
 }
 
 #[test]
@@ -132,7 +139,7 @@ fn a_co_copies_the_key_if_both_users_have_the_same_credentials() {
 
     assert!(refused.stdout.contains("let a CO copy the key"), "{}", refused.stdout);
     family.play("server 0\nsyncKey 6 2\nsyncKey 6 2").with_code(0);
-    assert_eq!(servers_with(&family, "renamed"), [0, 1, 2]);
+    assert_eq!(sharing_with(&family, "bob"), [0, 1, 2]);
 }
 
 #[test]
@@ -153,7 +160,7 @@ fn a_member_that_the_configuration_lacks_may_have_the_deleted_user_too() {
     family.stop(3);
     copy(&[], "syncKey 6 1").with_code(1);
     family.restart(3);
-    assert_eq!(servers_with(&family, "renamed"), [0, 1]);
+    assert_eq!(sharing_with(&family, "bob"), [0, 1]);
     copy(&["--all-members"], "syncUser bob all\nsyncKey 6 all").with_code(0);
 }
 
@@ -187,7 +194,7 @@ fn a_restored_user_is_no_successor() {
     assert!(copied.contains("syncKey success"), "{copied}");
 }
 
-/// Each carol has a password of her own, and a share of key 6. Her share must never be in a cluster with an earlier carol.
+/// Each carol has a password of her own, and a share of a new key. Her share must never be in a cluster with an earlier carol.
 #[test]
 fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
     let mut family = Family::start();
@@ -214,8 +221,8 @@ fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
                     .stdout
                     .contains("createUser success")
                 {
-                    let share =
-                        format!("loginHSM CU alice crypto123\nshareKey 6 carol 1\nsetAttribute 6 3 {next}\n");
+                    key_tool(&east, "alice", &format!("genSymKey -t 31 -s 32 -l {next}")).with_code(0);
+                    let share = format!("loginHSM CU alice crypto123\nshareKey {next} carol 1\n");
                     run(
                         console(&["--yes", "--on-refusal", "ignore", "--allow-unreachable"]).arg(&east),
                         &share,
@@ -224,7 +231,7 @@ fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
                     successors += 1;
                 }
             }
-            2 => drop(on_all(&format!("syncKey 6 {destination}"))),
+            2 => drop(on_all(&format!("syncKey {password} {destination}"))),
             3 => drop(on_all(&format!("syncHSM {destination} {}", random.weighted(&[(1, "keys"), (1, "")])))),
             _ => drop(on_all(&format!("syncUser carol {destination}"))),
         }
@@ -238,7 +245,7 @@ fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
 }
 
 fn assert_only_she_has_her_share(family: &Family, password: &str, step: usize) {
-    // The key's label is the password of the carol with whom that version is shared.
+    // A key's label is the password of the carol with whom it is shared.
     let contents = [0, 1, 2, 3].map(|server| family.contents(server));
     let is_her_share =
         |row: &String| row.contains(password) && row.split([' ', ',']).any(|word| word == "carol");

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::Cluster;
 use super::unlisted::{in_same_cluster, members_with_name, missing_members};
 use files::config::{Config, ServerConfig};
-use protocol::device::Member;
+use protocol::device::{ListMembers, Member};
 
 /// The members that have missed a change.
 pub struct MissedMembers {
@@ -26,7 +26,19 @@ impl MissedMembers {
     pub async fn of_commit(cluster: &mut Cluster, config: &Config, done: &[usize]) -> Self {
         let list =
             |number: &usize| Some((*number, cluster.servers().get(*number)?.notice()?.members.clone()?));
-        let mut lists: Vec<_> = done.iter().filter_map(list).collect();
+        let lists = done.iter().filter_map(list).collect();
+        Self::of_lists(cluster, config, lists).await
+    }
+
+    /// Like [`of_commit`](Self::of_commit), but asks these servers for their members.
+    pub async fn of_servers(cluster: &mut Cluster, config: &Config, numbers: &[usize]) -> Self {
+        let responses = cluster.read(numbers, ListMembers).await.unwrap_or_default();
+        let lists =
+            numbers.iter().zip(responses).filter_map(|(number, members)| Some((*number, members.ok()?)));
+        Self::of_lists(cluster, config, lists.collect()).await
+    }
+
+    async fn of_lists(cluster: &mut Cluster, config: &Config, mut lists: Vec<(usize, Vec<Member>)>) -> Self {
         lists.dedup_by(|(one, own), (other, others)| {
             own == others && in_same_cluster(cluster, *one, *other) == Some(true)
         });

@@ -98,7 +98,7 @@ pub use server::{Dial, Limitation, OpenOutcome, Owner, Server};
 pub use unlisted::{
     Clusters, Peers, UnlistedMembers, all_unlisted, peers, peers_of_each, unlisted, with_all_members,
 };
-pub use users::{authenticated_users, authenticated_users_uncounted};
+pub use users::{authenticated_lives, authenticated_users, authenticated_users_uncounted};
 
 pub(crate) use close::{CLOSE_WAIT, EndingLogins};
 pub(crate) use identity::{ClusterIdentity, foreign};

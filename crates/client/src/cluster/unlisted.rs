@@ -195,7 +195,9 @@ async fn member_behind_shared_name(
 }
 
 impl Dial {
-    pub(crate) fn is_at(&self, member: &Member) -> bool {
+    /// Returns whether this is the address of a member.
+    #[must_use]
+    pub fn is_at(&self, member: &Member) -> bool {
         self.hostname == member.hostname && self.port == member.port
     }
 

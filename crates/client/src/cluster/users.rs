@@ -11,6 +11,8 @@ use tokio::time::timeout;
 use super::request_log::RequestLog;
 use super::round::{Execute, RoundKind};
 use super::{Dial, OpenOutcome, PreparedRequest, ServerError};
+use protocol::Operation;
+use protocol::direction::{ListLives, Lives};
 use protocol::message::{Reservation, Terms};
 use protocol::user::{ListUsers, UserRow};
 use wire::Limits;
@@ -19,30 +21,48 @@ use wire::frame::with_terms;
 /// Returns the users of each server that authenticates and responds within `limit`, and `None` for the others. The
 /// servers are contacted concurrently.
 pub async fn authenticated_users(dials: &[Dial], limit: Duration) -> Vec<Option<Vec<UserRow>>> {
-    list_users_of_each(dials, &Terms::default(), limit).await
+    read_from_each(dials, ListUsers, &Terms::default(), limit).await
 }
 
 /// Works like [`authenticated_users`], but the requests do not count toward a fault that a test has injected, such as
 /// `server 1 dies after 2`.
 pub async fn authenticated_users_uncounted(dials: &[Dial], limit: Duration) -> Vec<Option<Vec<UserRow>>> {
+    read_uncounted(dials, ListUsers, limit).await
+}
+
+/// Works like [`authenticated_users_uncounted`], but returns the life of each user.
+pub async fn authenticated_lives(dials: &[Dial], limit: Duration) -> Vec<Option<Lives>> {
+    read_uncounted(dials, ListLives, limit).await
+}
+
+async fn read_uncounted<O: Operation>(
+    dials: &[Dial],
+    operation: O,
+    limit: Duration,
+) -> Vec<Option<O::Reply>> {
     // HSMs do not count a request with `Reservation::Retake`. That has no other effect here, because a read has nothing
     // to reserve.
     let uncounted = Terms { reservation: Some(Reservation::Retake), ..Terms::default() };
-    list_users_of_each(dials, &uncounted, limit).await
+    read_from_each(dials, operation, &uncounted, limit).await
 }
 
-async fn list_users_of_each(dials: &[Dial], terms: &Terms, limit: Duration) -> Vec<Option<Vec<UserRow>>> {
-    let Ok(request) = PreparedRequest::new(ListUsers) else { return Vec::new() };
-    let calls = dials.iter().map(|dial| timeout(limit, list_users(dial, &request, terms, limit)));
+async fn read_from_each<O: Operation>(
+    dials: &[Dial],
+    operation: O,
+    terms: &Terms,
+    limit: Duration,
+) -> Vec<Option<O::Reply>> {
+    let Ok(request) = PreparedRequest::new(operation) else { return Vec::new() };
+    let calls = dials.iter().map(|dial| timeout(limit, read_from(dial, &request, terms, limit)));
     join_all(calls).await.into_iter().map(|result| result.ok().flatten()).collect()
 }
 
-async fn list_users(
+async fn read_from<O: Operation>(
     dial: &Dial,
-    request: &PreparedRequest<ListUsers>,
+    request: &PreparedRequest<O>,
     terms: &Terms,
     limit: Duration,
-) -> Option<Vec<UserRow>> {
+) -> Option<O::Reply> {
     let limits = Limits { connect: limit, handshake: limit, hello: limit, call: limit };
     // A server that has not authenticated may be an impostor. Its list is not used, because the names that Tab
     // completes end up in commands.
@@ -60,5 +80,5 @@ async fn list_users(
     }
     link?.close(&limits).await;
     let response = result.ok()?;
-    <Execute as RoundKind<ListUsers>>::decode(response)?.ok()
+    <Execute as RoundKind<O>>::decode(response)?.ok()
 }

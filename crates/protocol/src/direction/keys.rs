@@ -19,8 +19,6 @@ pub struct KeyPlan {
     pub held_back: Vec<HeldRight>,
     /// What the destination's key keeps although the source's differs.
     pub kept: Vec<Kept>,
-    /// Whether the two keys differ in nothing but what is held back or kept, so that the copy would change nothing.
-    pub is_needless: bool,
 }
 
 /// A part of the destination's key that is newer than the source's.
@@ -100,13 +98,36 @@ impl Evidence {
         planned.forwards = (restoring == Restoring::Nothing)
             .then(|| original.map_or_default(|original| self.forwards(key, original, route)));
 
-        let mut plan = KeyPlan { planned, held_back, ..KeyPlan::default() };
-        if let Some((original, present)) = original.zip(present) {
-            plan.kept = plan.planned.forwards.as_ref().map_or_default(|it| present.kept_from(original, it));
-            plan.is_needless =
-                !(plan.held_back.is_empty() && plan.kept.is_empty()) && original.is_same_but(present, &plan);
-        }
-        Ok(plan)
+        let forwards = planned.forwards.as_ref();
+        let kept = original.zip(present).zip(forwards);
+        let kept =
+            kept.map_or_default(|((original, present), forwards)| present.kept_from(original, forwards));
+        Ok(KeyPlan { planned, held_back, kept })
+    }
+
+    /// Returns whether two keys differ in nothing but the rights that a copy leaves out, and what the destination keeps.
+    /// Such a copy would change nothing.
+    #[must_use]
+    pub fn is_needless(&self, key: KeyRef, route: Route, planned: &Planned, kept: &[Kept]) -> bool {
+        let present = self.key(key, route.destination).filter(|past| past.copies.is_open());
+        self.key(key, route.source).zip(present).is_some_and(|(original, present)| {
+            let is_lacking =
+                |right: &Right| planned.left_out.contains(right) && !present.held.contains(right);
+            let lacking = Vec::from_iter(original.held.iter().filter(|right| is_lacking(right)));
+            !(lacking.is_empty() && kept.is_empty()) && original.is_same_but(present, &lacking, kept)
+        })
+    }
+
+    /// Returns whether the destination's key has a right that the source's cluster has ended. Equal fingerprints do not
+    /// rule that out, because they omit a share that waits for its user.
+    #[must_use]
+    pub fn has_ended_right(&self, key: KeyRef, route: Route) -> bool {
+        self.key(key, route.source).zip(self.key(key, route.destination)).is_some_and(
+            |(original, present)| {
+                let mut surplus = present.held.iter().filter(|right| !original.held.contains(right));
+                surplus.any(|right| self.has_ended(key, right, route))
+            },
+        )
     }
 
     /// Returns the terms of a copy that only tells the destination's equal key of withdrawals that it has missed, or `None`
@@ -338,12 +359,12 @@ impl KeyPast {
         texts.filter(|(_, (own, other))| own.1 != other.1).map(|(text, (own, other))| (text, own.0, other.0))
     }
 
-    /// Returns whether `present` shows the same key, apart from what a plan holds back or keeps.
-    fn is_same_but(&self, present: &Self, plan: &KeyPlan) -> bool {
-        let is_given = |right: &&Right| plan.held_back.iter().all(|(lacking, _)| lacking != *right);
-        let is_compared = |right: &&Right| !plan.kept.contains(&Kept::Right(Right::clone(right)));
+    /// Returns whether `present` shows the same key, apart from the rights that it is `lacking`, and what is `kept`.
+    fn is_same_but(&self, present: &Self, lacking: &[&Right], kept: &[Kept]) -> bool {
+        let is_given = |right: &&Right| !lacking.contains(right);
+        let is_compared = |right: &&Right| !kept.contains(&Kept::Right(Right::clone(right)));
         self.held.iter().filter(is_given).eq(present.held.iter().filter(is_compared))
-            && self.differing_texts(present).all(|(text, ..)| plan.kept.contains(&text))
+            && self.differing_texts(present).all(|(text, ..)| kept.contains(&text))
             && (&self.properties, self.m_value, self.approved)
                 == (&present.properties, present.m_value, present.approved)
     }

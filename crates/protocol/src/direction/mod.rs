@@ -25,7 +25,7 @@ use super::dots::Dots;
 use super::right::Right;
 
 pub use keys::{HeldRight, Kept, KeyPlan};
-pub use past::{Account, KeyPast, Life, MAX_RECALLED, Past, RecallPast, UserPast};
+pub use past::{Account, KeyPast, Life, ListLives, Lives, MAX_RECALLED, Past, RecallPast, UserPast};
 
 /// What several HSMs remember, by their numbers. The caller chooses the numbers.
 #[derive(Default)]

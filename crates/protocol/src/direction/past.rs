@@ -39,6 +39,16 @@ pub struct Past {
     pub has_user_quorum: bool,
 }
 
+/// Requests the life of each user, which tells which of several namesakes an HSM has. That needs no login, so a client can
+/// ask a member that its configuration lacks. A life does not depend on a password, or on a change of one.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ListLives;
+
+impl RequestMetadata for ListLives {}
+
+/// The reply to [`ListLives`].
+pub type Lives = BTreeMap<Account, Life>;
+
 /// A user's type and name. Users who have had the same account, one after the other, are *namesakes*.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Account {

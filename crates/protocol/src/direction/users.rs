@@ -96,6 +96,14 @@ impl Evidence {
             && !matches!(self.user_deletion(account, route), Ok(None))
     }
 
+    /// Like [`has_predecessor`](Self::has_predecessor), for an HSM of which only the life of its user is known.
+    #[must_use]
+    pub fn is_predecessor(&self, account: &Account, source: usize, user: Life) -> bool {
+        let facts = self.user_facts(account, Route { source, destination: source });
+        self.life(account, source).is_none_or(|successor| successor.identity != user.identity)
+            && facts.0.iter().any(|(_, witness)| facts.fate(user, witness) != Fate::Alive)
+    }
+
     /// Returns whether an HSM's user has the name of another user, whom a member of that HSM's cluster has deleted. A user
     /// who was deleted and restored is no successor.
     #[must_use]

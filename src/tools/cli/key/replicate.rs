@@ -10,7 +10,7 @@ use clap::Args;
 
 use super::Condition;
 use super::file::KeyAndMessage;
-use super::successors::Successors;
+use super::successors::{Barred, Successors};
 use super::view::{UserNames, reference, view};
 use crate::tools::advice::{
     KeyVersion, Passwords, explain_remaining_differences, key_attribute_changes, key_user_changes,
@@ -22,8 +22,10 @@ use crate::tools::cli::session::Session;
 use crate::ui::sanitize::shown;
 use client::{Coverage, Key};
 use protocol::compare::UserFingerprint;
+use protocol::direction::Planned;
 use protocol::direction::RecallPast;
-use protocol::masked::{ExtractKey, HandleChoice, InsertKey};
+use protocol::masked::{ExtractKey, HandleChoice, InsertKey, InsertKeys, KeyCopy, MaskedObject, OnConflict};
+use protocol::right::Right;
 
 #[derive(Args)]
 pub(in crate::tools::cli) struct Replicate {
@@ -78,11 +80,16 @@ impl Replicate {
 
         session.choose(Some(&self.destination_cluster_id))?;
         session.connect()?;
-        if let Some(successors) = successors {
-            successors.check(session, &source_users, &self.copy_options())?;
-        }
         let earlier = read_versions(session, &key);
         let existing = conflict_policy(&self.source_cluster_id, &self.destination_cluster_id, self.replace);
+        let barred =
+            successors.and_then(|it| it.find_barred(session, &earlier, &source_users, &self.copy_options()));
+        if let Some(Barred { reason, shares }) = barred {
+            if let (Some(left_out), OnConflict::Replace) = (shares, existing) {
+                self.replace_without(session, &key, object, left_out, &earlier)?;
+            }
+            return Err(reason);
+        }
         session.insert(
             "Key",
             InsertKey { object, place: HandleChoice::SameHandle, existing },
@@ -102,6 +109,24 @@ impl Replicate {
 
         let key = view(session, &names, &key)?;
         success(KeyAndMessage { key, message: "Successfully replicated key" })
+    }
+
+    /// Replaces a key without giving some shares, so that what the source has ended does not wait for them.
+    fn replace_without(
+        &self,
+        session: &mut Session<'_>,
+        key: &Key,
+        object: MaskedObject,
+        left_out: Vec<Right>,
+        earlier: &Versions,
+    ) -> Result<(), CliError> {
+        let planned = Some(Planned { left_out, ..Planned::default() });
+        let copies = vec![KeyCopy { object, existing: OnConflict::Replace, planned }];
+        session.insert("Key", InsertKeys { copies }, Coverage::Reachable)?;
+        let names = UserNames::of(session)?;
+        let copies = read_versions(session, key);
+        self.warn_of_replacement(session, key, &names, earlier, &copies);
+        Ok(())
     }
 
     /// Returns the options with which `user replicate` replaces one of the key's users in the same direction.

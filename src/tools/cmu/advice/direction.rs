@@ -195,20 +195,18 @@ pub(super) fn mirroring(
         .then(|| format!("To repeat the deletion of {} everywhere: {steps}", format_lists(&deleted, labels)))
 }
 
-/// Returns how to end the logins that have kept a mirror from deleting users.
+/// Returns how to end the logins that have kept `syncHSM` from replacing or deleting users.
 pub(in crate::tools::cmu) fn ending_logins(
     session: &Session<'_>,
     results: &[TransferResult],
 ) -> Option<String> {
-    let mut logins = results
-        .iter()
-        .flat_map(|it| it.logged_in_leavers().iter().map(|name| (it.destination, name)))
-        .peekable();
+    let mut logins =
+        results.iter().flat_map(|it| it.logged_in_users().map(|name| (it.destination, name))).peekable();
     logins.peek()?;
     let steps = logins.fold(Steps::new(session), |steps, (number, name)| {
         steps.on_server(number, format!("closeSessions {} {}", name.user_type, name.word()))
     });
-    Some(format!("Log the deleted users out, and then repeat syncHSM: {}", steps.text()))
+    Some(format!("Log these users out, and then repeat syncHSM: {}", steps.text()))
 }
 
 pub(super) fn delete_user_line(name: &Name) -> String {

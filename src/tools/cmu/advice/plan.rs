@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::{Value, json};
 
 use crate::tools::cmu::compare::{
-    Conflict, DestinationPlan, HeldBack, Holdout, Items, Obstacle, PlannedKey, Predecessor, Presence,
+    Conflict, DestinationPlan, HeldBack, Holdout, Items, Obstacle, PlannedKey, Predecessor, Presence, Rival,
     SkipReason, Skipped,
 };
 use crate::tools::sdk3::format_address;
@@ -74,6 +74,7 @@ impl fmt::Display for SkipReason {
             Self::Kept(Kept::Id) => f.write_str("the ID stays, because it is newer than the source's"),
             Self::Conflict(conflict) => conflict.fmt(f),
             Self::NotDeleted(obstacle) => obstacle.fmt(f),
+            Self::BesideRival(rival) => rival.fmt(f),
         }
     }
 }
@@ -101,6 +102,7 @@ impl fmt::Display for Conflict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
             Self::Predecessor(predecessor) => return predecessor.fmt(f),
+            Self::Rival(rival) => return rival.fmt(f),
             Self::UserIsNamesake(name) => {
                 &format!("its user {name} is another user of that name on the destination")
             }
@@ -130,6 +132,22 @@ impl fmt::Display for Conflict {
             }
         };
         f.write_str(text)
+    }
+}
+
+impl fmt::Display for Rival {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "another certificate on the destination has the same label or ID")?;
+        if self.is_deletable {
+            return write!(f, "; the source has removed that one, and syncHSM -delete repeats that");
+        }
+        let fingerprint = self.fingerprint.map(|byte| format!("{byte:02X}")).join(":");
+        write!(
+            f,
+            "; destroy that one there, through PKCS #11, and repeat syncHSM: its label is \"{}\", and its SHA-256 \
+             fingerprint begins with {fingerprint}",
+            self.label
+        )
     }
 }
 
@@ -174,6 +192,7 @@ impl fmt::Display for Obstacle {
             }
             Self::QuorumForKey => write!(f, "{HAS_QUORUM}: {OWNER_DELETES}"),
             Self::AwaitsNewKeys => f.write_str("the deletion waits until the owner's new keys are copied"),
+            Self::AwaitsReplacement => f.write_str("the deletion waits until its replacement is copied"),
             Self::QuorumForCertificate => write!(f, "{HAS_QUORUM}: a CU can destroy it, through PKCS #11"),
             Self::PerhapsNamesake(witness) => write!(
                 f,

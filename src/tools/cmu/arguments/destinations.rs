@@ -38,22 +38,25 @@ impl Destinations {
     /// Returns the source, which is the selected server, and the numbers of the destinations in ascending order.
     pub(in crate::tools::cmu) fn resolve(&self, session: &Session<'_>) -> Result<(usize, Vec<usize>), Stop> {
         let source = session.pinned.ok_or_else(Stop::not_in_server_mode)?;
+        let mut numbers = self.numbers(session)?;
+        if matches!(self, Self::Listed(_)) && numbers.contains(&source) {
+            return Err(Stop::failed(format!("server {source} is the source itself")));
+        }
+        numbers.retain(|number| *number != source);
+        Ok((source, numbers))
+    }
+
+    /// Returns the numbers of the named servers in ascending order. For `all`, they include the source's.
+    pub(in crate::tools::cmu) fn numbers(&self, session: &Session<'_>) -> Result<Vec<usize>, Stop> {
         let Self::Listed(ranges) = self else {
-            let others =
-                Vec::from_iter(session.cluster.server_numbers().into_iter().filter(|it| *it != source));
-            return match others.is_empty() {
-                true => Err(Stop::failed("there is no other server")),
-                false => Ok((source, others)),
-            };
+            let all = session.cluster.server_numbers();
+            return if all.len() > 1 { Ok(all) } else { Err(Stop::failed("there is no other server")) };
         };
         let mut numbers = BTreeSet::new();
         for number in ranges.iter().cloned().flatten() {
             session.require_server(number)?;
-            if number == source {
-                return Err(Stop::failed(format!("server {source} is the source itself")));
-            }
             numbers.insert(number);
         }
-        Ok((source, Vec::from_iter(numbers)))
+        Ok(Vec::from_iter(numbers))
     }
 }

@@ -13,9 +13,10 @@ use crate::tools::cmu::advice::{Comparison, NO_SOURCE};
 use crate::tools::cmu::arguments::{OUTPUT_FILE, SOURCE_SERVER};
 use crate::tools::cmu::compare::others::{self, SettingDifferences};
 use crate::tools::cmu::compare::{
-    self, Deleting, DestinationPlan, Difference, Inventories, Items, Labels, NewerCopy, NotCompared, Plan,
-    Selection, Skipped, Wanted, copies_of_newer_credentials, fetch_inventories, find_differences,
-    format_differences, format_for_screen, format_servers, gather_facts, plan,
+    self, Conflict, Deleting, DestinationPlan, Difference, Inventories, Items, Labels, NewerCopy,
+    NotCompared, Plan, Selection, SkipReason, Skipped, Wanted, copies_of_newer_credentials,
+    fetch_inventories, find_differences, format_differences, format_for_screen, format_servers, gather_facts,
+    plan,
 };
 use crate::tools::cmu::fan_out::members::warn_of_unlisted;
 use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
@@ -115,9 +116,12 @@ impl Action for CompareHsm {
             let is_plan_condensed = self.file.is_none()
                 && screen.is_some_and(|screen| rows(&full_plan, screen.columns) > screen.rows);
             hints.extend(self.unintended_file_hint(source));
-            let text = match self.file {
-                // The file is meant to be run, so its remarks become comments.
-                Some(file) => file.write(&plan_text(source, &plans, &newer, "# "))?,
+            let text = match &self.file {
+                Some(file) => {
+                    let is_complete = repairs_all(&inventories, &settings, &plans, &newer_copies);
+                    // The file is meant to be run, so its remarks become comments.
+                    write_plan(session, file, &plan_text(source, &plans, &newer, "# "), is_complete)?
+                }
                 None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans, &newer)),
                 None => format!("\n{full_plan}"),
             };
@@ -145,12 +149,7 @@ impl Action for CompareHsm {
         hints.iter().for_each(|hint| session.console.hint(hint));
         warn_of_unlisted(session, "Not compared");
 
-        // The closing lines about settings are printed even if the command has failed already.
-        let result = users_and_keys_result.and(conclude_settings(session, &settings));
-        if matches!(result, Err(Stop::Different)) {
-            session.result.bearing = Bearing::Nothing;
-        }
-        result
+        conclude(session, users_and_keys_result, &settings)
     }
 
     fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
@@ -201,9 +200,22 @@ impl CompareHsm {
     }
 }
 
+/// Returns the command's result. The closing lines about settings are printed even if it has failed already.
+fn conclude(
+    session: &mut Session<'_>,
+    of_users_and_keys: Result<(), Stop>,
+    settings: &SettingDifferences,
+) -> Result<(), Stop> {
+    let result = of_users_and_keys.and(conclude_settings(session, settings));
+    if matches!(result, Err(Stop::Different)) {
+        session.result.bearing = Bearing::Nothing;
+    }
+    result
+}
+
 /// Prints a closing line for each kind of setting that differs, and fails if any setting differs.
 fn conclude_settings(session: &mut Session<'_>, settings: &SettingDifferences) -> Result<(), Stop> {
-    let SettingDifferences { certificates, quorums } = settings;
+    let SettingDifferences { certificates, quorums, .. } = settings;
     if !certificates.is_empty() {
         session.console.print("compareHSM: certificates or mTLS settings differ\n");
     }
@@ -330,6 +342,41 @@ fn plan_copies_from(
     let plan = plan(&gather_facts(session, inventories, from, &wanted), &wanted);
     session.tally.add_json_field("plan", || plan.destinations().iter().map(DestinationPlan::row).collect());
     Ok(plan)
+}
+
+/// Returns whether nothing differs after the plans, and after the copies of newer credentials.
+fn repairs_all(
+    inventories: &Inventories,
+    settings: &SettingDifferences,
+    plans: &[DestinationPlan],
+    newer_copies: &[NewerCopy],
+) -> bool {
+    let is_repaired = |Skipped { items, reason }: &Skipped| {
+        matches!(reason, SkipReason::Conflict(Conflict::NewerCredentials | Conflict::MissedCredentials))
+            && items.users().iter().all(|name| newer_copies.iter().any(|copy| copy.name == *name))
+    };
+    // A plan covers the certificates that applications store, but not the settings.
+    inventories.missing.is_empty()
+        && settings.quorums.is_empty()
+        && !settings.has_mutual_tls_difference
+        && plans.iter().flat_map(|plan| plan.skipped).all(is_repaired)
+}
+
+/// Writes a plan, and returns the line that says so. A run of the file succeeds even if differences remain, so the file's
+/// first line and a warning say that.
+fn write_plan(
+    session: &mut Session<'_>,
+    file: &OutputFile,
+    plan: &str,
+    is_complete: bool,
+) -> Result<String, Stop> {
+    const LEAVES: &str = "This plan leaves differences, even if it succeeds. Run compareHSM after it.";
+    if is_complete {
+        return Ok(file.write(plan)?);
+    }
+    let written = file.write(&format!("# {LEAVES}\n{plan}"))?;
+    session.console.warn(LEAVES);
+    Ok(written)
 }
 
 /// Returns the copies of the credentials that the source has missed.

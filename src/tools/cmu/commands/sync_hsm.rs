@@ -1,48 +1,32 @@
-//! The `syncHSM` command.
-//!
-//! The command fetches each server's *inventory*, which lists its users and keys, and makes a *plan* of the copies and
-//! deletions that the destinations need. After a dry run and a confirmation, it makes them. Finally it plans once
-//! more, to find out what still differs.
+//! The `syncHSM` command: its arguments, and the choice of its source. [`SyncRun`] does the rest.
 
-use serde_json::Value;
-
-use crate::tools::cmu::advice::direction::{catching_up, ending_logins, kept_repairs, source_repairs};
-use crate::tools::cmu::advice::sharing::for_ended_quorum;
+use crate::tools::cmu::advice::direction::catching_up;
 use crate::tools::cmu::arguments::USER_ID;
 use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
 use crate::tools::cmu::arguments::user_ref::UserRef;
-use crate::tools::cmu::caution::confirm_with_banner;
-use crate::tools::cmu::compare::{
-    Deleting, DestinationPlan, Facts, Inventories, Items, Labels, Missed, Name, Plan, Selection, SkipReason,
-    Wanted, fetch_inventories, format_preview, gather_facts, missed_by_source, plan, warn_before_plan,
-    warn_of_locked_cos, warn_of_renumbered_users,
-};
-use crate::tools::cmu::failure::{default_context, failure_lines};
-use crate::tools::cmu::fan_out::left_behind::warn_after_sync_hsm;
-use crate::tools::cmu::fan_out::members::warn_of_unlisted;
-use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
-use crate::tools::cmu::transfer::dry_run::dry_run;
-use crate::tools::cmu::transfer::summary::{
-    describe_result, findings, format_verdict, json_data, print_plans,
-};
-use crate::tools::cmu::transfer::{TransferProgress, TransferResult, execute_plan};
-use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
-use crate::tools::grammar::{Argument, Permission};
+use crate::tools::cmu::compare::{Deleting, Inventories, Name, Selection, Wanted, choose_member};
+use crate::tools::cmu::transfer::sync_run::{NAME, Source, SyncRun};
+use crate::tools::cmu::{Action, Command, Intent, Mode, Session, Stop, Successor, SyntaxCheck};
+use crate::tools::grammar::{Argument, Kind, ParsedArgs, Permission};
 use protocol::Refusal;
 use protocol::direction::Restoring;
 use protocol::masked::InsertKeys;
 use protocol::user::UserType;
 
 pub(super) static COMMAND: Command = Command {
-    name: "syncHSM",
+    name: NAME,
     intent: Intent::Change,
-    arguments: &[DESTINATIONS, CHOICE, DELETE, RESTORE],
-    summary: "Copy all users and keys to other servers (server mode)",
+    arguments: &[DESTINATIONS, CHOICE, FROM, DELETE, RESTORE],
+    summary: "Copy all users and keys to other servers",
     description: "\
-Copies users and keys from the selected server to another server, to a list such as 3-5 or 3,4, or to all others. You
-can restrict this to users, to keys, or to the keys of one user, given by name or by ID on the selected server. You must
-be logged in on all of these servers. A CO can copy users and keys, and with the keys the stored certificates; a CU only
-their own keys.
+Copies users and keys from a source to another server, to a list such as 3-5 or 3,4, or to all others. You can restrict
+this to users, to keys, or to the keys of one user. You must be logged in on all of these servers. A CO can copy users
+and keys, and with the keys the stored certificates; a CU only their own keys.
+
+In server mode, the source is the selected server. Outside it, -from names any server of the cluster that is right, even
+one that is down. The source is then the first member of that cluster that is behind no other, and a user must be given
+by name. The exit code is 4 if a member could not be asked. If each member is behind another, the source is the first,
+and the exit code is 4, too; with -restore, nothing is copied then.
 
 The command first compares the servers, as compareHSM does. It shows what it will copy and what needs manual repair,
 and prompts for confirmation. Users are copied before their keys. No key is replaced by a different key with the same
@@ -56,12 +40,13 @@ or withdrawn. With -restore, they all come back, and each key is copied exactly.
 With -delete, the destination also loses the users, keys and certificates that the source's cluster has deleted. What that cluster
 never had, or has only lost, stays. A CO deletes nothing on a server with a quorum for user management.
 
-Finally the servers are compared again. The exit code is 4 if a server still differs from the selected one;
-additional users and keys on it count only if -delete had to leave them. After a copy to another cluster, the exit code
-is also 4 if the selected server is behind a member of its own cluster. A missed deletion counts only with -delete.",
+Finally the servers are compared again. The exit code is 4 if a server still differs from the source; additional users
+and keys on it count only if -delete had to leave them. After a copy to another cluster, the exit code is also 4 if the
+source is behind a member of its own cluster. In server mode, a missed deletion counts only with -delete. If users are
+copied to all, the exit code is 4 if the configuration lacks a member of a destination's cluster.",
     example: "syncHSM all",
     successor: Successor::NO_MANUAL_COPY,
-    permission: Some(Permission::of::<InsertKeys>().in_server_mode()),
+    permission: Some(Permission::of::<InsertKeys>()),
     build: |args| {
         let destinations = Destinations::parse(args)?;
         let choice = if args.has(&USERS) {
@@ -73,19 +58,27 @@ is also 4 if the selected server is behind a member of its own cluster. A missed
         };
         let restoring = if args.has(&RESTORE) { Restoring::Everything } else { Restoring::Nothing };
         let deleting = if args.has(&DELETE) { Deleting::AsSource } else { Deleting::Nothing };
-        Ok(Box::new(SyncHsm { destinations, choice, restoring, deleting }))
+        let from = args.optional_value(&FROM, ParsedArgs::number)?;
+        Ok(Box::new(SyncHsm { destinations, choice, from, restoring, deleting }))
     },
 };
 
 const CHOICE: Argument = USER_ID.or(&[USERS, KEYS]).optional();
 const USERS: Argument = Argument::switch("users");
 const KEYS: Argument = Argument::switch("keys");
+const FROM: Argument = Argument::option("-from", "server-number", Kind::Server, "server-number");
 const DELETE: Argument = Argument::switch("-delete").deleting();
 const RESTORE: Argument = Argument::switch("-restore");
+
+const NO_SOURCE: &str = "not in server mode; use server <server-number> to enter it, or name the source's cluster with -from <server-number>";
+const TWO_SOURCES: &str =
+    "in server mode, the selected server is the source; remove -from, or use exit first";
 
 struct SyncHsm {
     destinations: Destinations,
     choice: SyncChoice,
+    /// A server of the source's cluster.
+    from: Option<usize>,
     restoring: Restoring,
     deleting: Deleting,
 }
@@ -100,46 +93,75 @@ enum SyncChoice {
 
 impl Action for SyncHsm {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> Result<(), Stop> {
-        let (source, destinations) = self.destinations.resolve(session)?;
+        let (source, destinations) = match (self.from, session.pinned) {
+            (None, None) => return Err(Stop::failed(NO_SOURCE)),
+            (Some(_), Some(_)) => return Err(Stop::failed(TWO_SOURCES)),
+            (None, Some(_)) => {
+                let (number, destinations) = self.destinations.resolve(session)?;
+                (Source { number, from: None, missed: Vec::new() }, destinations)
+            }
+            (Some(from), None) => {
+                session.require_server(from)?;
+                let mut destinations = self.destinations.numbers(session)?;
+                let source = self.choose_source(session, from)?;
+                destinations.retain(|number| *number != source.number);
+                (source, destinations)
+            }
+        };
         session.permit_on(&destinations)?;
-        let scope: Vec<usize> = [source].into_iter().chain(destinations).collect();
-        // `selection` and `covered_users` depend on the inventories, and get their real values below.
-        let wanted =
-            Wanted { selection: Selection::Everything, restoring: self.restoring, deleting: self.deleting };
-        let mut sync =
-            SyncRun { session, source, scope, wanted, covered_users: Vec::new(), missed: Vec::new() };
 
-        let inventories = sync.compare_servers()?;
-        sync.wanted.selection = self.selection(sync.session, &inventories, source)?;
+        let number = source.number;
+        let wanted = self.wanted(Selection::Everything);
+        let run = SyncRun::new(
+            session,
+            source,
+            &destinations,
+            wanted,
+            matches!(self.destinations, Destinations::All),
+        );
+        run.run(|session, inventories| self.selection(session, inventories, number))
+    }
 
-        let plan = sync.accepted_plan(&inventories)?;
-        let plans = plan.destinations();
-        let covers_all_servers = inventories.missing.is_empty();
-
-        print_plans(sync.session, &plans);
-        warn_of_locked_cos(sync.session, &inventories, source, &plans);
-        sync.show_preview(&inventories, &plans);
-        // The copies need only the plan, and the final comparison fetches new inventories.
-        drop(inventories);
-
-        if plans.is_empty() {
-            // The dry run has failed for every destination.
-            return Err(Stop::Servers);
+    fn check(&self, check: &mut SyntaxCheck) -> Result<(), Stop> {
+        match (self.from, check.mode) {
+            (None, Mode::Global) => Err(Stop::failed(NO_SOURCE)),
+            (Some(_), Mode::Server) => Err(Stop::failed(TWO_SOURCES)),
+            (None, Mode::Server) | (Some(_), Mode::Global) | (_, Mode::Either) => Ok(()),
         }
-        if plans.iter().all(DestinationPlan::is_empty) {
-            // There is nothing to copy, so the first comparison is also the final one.
-            let results = sync.pass_on_history(&plan)?;
-            return sync.finish(&results, &plans, covers_all_servers);
-        }
-
-        confirm_with_banner(sync.session)?;
-        let results = sync.copy(&plan)?;
-        let remaining = sync.report_and_plan_again(&plans, &results);
-        sync.finish(&results, &remaining.destinations(), covers_all_servers)
     }
 }
 
 impl SyncHsm {
+    fn wanted(&self, selection: Selection) -> Wanted {
+        Wanted { selection, restoring: self.restoring, deleting: self.deleting }
+    }
+
+    /// Chooses the source among the members of the cluster of server `from`, and says which it is.
+    fn choose_source(&self, session: &mut Session<'_>, from: usize) -> Result<Source, Stop> {
+        let selection = match &self.choice {
+            SyncChoice::Everything => Selection::Everything,
+            SyncChoice::Users => Selection::Users,
+            SyncChoice::Keys => Selection::Keys,
+            SyncChoice::KeysOf(UserRef::Name(name, _)) => Selection::KeysOf(Name::new(UserType::Cu, name)),
+            // Each member has IDs of its own, and the operator cannot know which member is chosen.
+            SyncChoice::KeysOf(UserRef::Id(_)) => {
+                return Err(Stop::failed("with -from, give the user's name, not an ID"));
+            }
+        };
+        let (number, missed) = choose_member(session, from, selection)?;
+        if self.restoring == Restoring::Everything && !missed.is_empty() {
+            let reason = format!(
+                "every member of the cluster of server {from} is behind another, so -restore would undo a change"
+            );
+            return Err(Stop::failed(reason).with_hint(catching_up(session, number, &missed, &[]).join("\n")));
+        }
+
+        let name = session.server(number).map(ToString::to_string).unwrap_or_default();
+        session.console.print(&format!("Source: {name}\n"));
+        session.tally.add_json_field("source", || number.into());
+        Ok(Source { number, from: Some(from), missed })
+    }
+
     /// Returns what to copy, given the command line and who is logged in. A CU can copy only their own keys.
     fn selection(
         &self,
@@ -177,267 +199,5 @@ impl SyncHsm {
             ));
         }
         Ok(Selection::KeysOf(owner.clone()))
-    }
-}
-
-/// A `syncHSM` command in progress.
-struct SyncRun<'a, 'b> {
-    session: &'a mut Session<'b>,
-    source: usize,
-    /// The servers that take part, with the source first.
-    scope: Vec<usize>,
-    wanted: Wanted,
-    /// The source's users, even those who need no copy, except those whom a plan skips. The list is empty if the
-    /// command copies only keys.
-    covered_users: Vec<Name>,
-    /// The members that were ahead of the source at the last comparison.
-    missed: Vec<Missed>,
-}
-
-impl SyncRun<'_, '_> {
-    /// Fetches the inventories, and reports the servers that cannot be compared. Fails unless the source and at least
-    /// one destination can be compared.
-    fn compare_servers(&mut self) -> Result<Inventories, Stop> {
-        let inventories = fetch_inventories(self.session, &self.scope, Some(self.source))?;
-        for (number, failure) in &inventories.missing {
-            let server = self.session.server(*number);
-            let text = failure_lines(COMMAND.name, default_context, server, failure);
-            self.session.console.print(&text);
-        }
-        if inventories.of(self.source).is_none() || inventories.compared.len() < 2 {
-            Err(Stop::Servers)
-        } else {
-            Ok(inventories)
-        }
-    }
-
-    /// Returns the source's users whom no plan skips, or none if only keys are selected.
-    fn selected_users(&self, inventories: &Inventories, plans: &[DestinationPlan]) -> Vec<Name> {
-        let is_skipped = |name: &Name| plans.iter().any(|plan| plan.skips_user(name));
-        match (&self.wanted.selection, inventories.of(self.source)) {
-            (Selection::Everything | Selection::Users, Some(source)) => {
-                source.users.keys().filter(|name| !is_skipped(name)).cloned().collect()
-            }
-            (Selection::Keys | Selection::KeysOf(_), _) | (_, None) => Vec::new(),
-        }
-    }
-
-    /// Gathers the facts for a plan, and notes what the source has missed.
-    fn facts<'i>(&mut self, inventories: &'i Inventories) -> Option<Facts<'i>> {
-        let from = inventories.of(self.source)?;
-        self.missed = missed_by_source(inventories, from, &self.wanted);
-        Some(gather_facts(self.session, inventories, from, &self.wanted))
-    }
-
-    /// Returns the plan for the destinations that have passed a dry run.
-    fn accepted_plan(&mut self, inventories: &Inventories) -> Result<Plan, Stop> {
-        let mut facts = self.facts(inventories).ok_or(Stop::Servers)?;
-        let mut accepted = plan(&facts, &self.wanted);
-        self.covered_users = self.selected_users(inventories, &accepted.destinations());
-
-        let findings = dry_run(self.session, COMMAND.name, self.source, &accepted)?;
-        if !findings.dropouts.is_empty() {
-            // Only a destination that needs copies gets a dry run. If that has failed, the destination still differs.
-            self.session.tally.note_differences();
-            facts.destinations.retain(|number| !findings.dropouts.contains(number));
-            accepted = plan(&facts, &self.wanted);
-        }
-        accepted.leave_out_users(&findings.gone_users);
-        Ok(accepted)
-    }
-
-    /// Shows what the plans add and replace. A person at a terminal gets this preview as ordinary output. Otherwise
-    /// the preview is printed as a warning, so that it goes to standard error even if hints are off.
-    fn show_preview(&mut self, inventories: &Inventories, plans: &[DestinationPlan]) {
-        if !self.session.wants_diagnostics() || plans.iter().all(DestinationPlan::is_empty) {
-            return;
-        }
-        let copied = plans.iter().flat_map(|plan| plan.keys()).map(|key| key.handle);
-        let handles = copied.chain(plans.iter().flat_map(|plan| plan.deleted_keys())).collect();
-        let labels = Labels::read(self.session, inventories, &handles);
-        let text = format_preview(inventories, self.source, plans, &labels);
-        self.session.hint_at_clusters();
-        if self.session.console.audience().is_person() {
-            self.session.console.list(&text);
-        } else {
-            self.session.console.warn(text.trim_end());
-        }
-        for plan in plans {
-            // Warn if a key is copied, but one of its users has other credentials on the destination and is not copied.
-            if let Some((from, to)) = inventories.of(self.source).zip(inventories.of(plan.destination)) {
-                warn_before_plan(self.session, from, to, plan);
-            }
-        }
-    }
-
-    /// Executes a plan that changes nothing visible, and so needs no confirmation and has no progress to show.
-    fn pass_on_history(&mut self, plan: &Plan) -> Result<Vec<TransferResult>, Stop> {
-        let source = self.source;
-        let interrupt = self.session.interrupt.clone();
-        let progress = TransferProgress::new(0);
-        let execute =
-            async |cluster: &mut _| execute_plan(cluster, source, plan, &[], &progress, &interrupt).await;
-        let (results, _) = self.session.watched(execute)?;
-        Ok(results)
-    }
-
-    /// Executes a plan while the console shows its progress, and returns the result of each destination.
-    fn copy(&mut self, plan: &Plan) -> Result<Vec<TransferResult>, Stop> {
-        let counts = |plan: DestinationPlan<'_>| {
-            [
-                plan.users().count(),
-                plan.keys().count(),
-                plan.deleted_users().count(),
-                plan.deleted_keys().len(),
-            ]
-        };
-        let progress = TransferProgress::new(plan.destinations().into_iter().flat_map(counts).sum());
-        let clusters = self.session.clusters();
-        let interrupt = self.session.interrupt.clone();
-        let source = self.source;
-        let copied = self.session.counted(
-            async |cluster| execute_plan(cluster, source, plan, &clusters, &progress, &interrupt).await,
-            |elapsed| progress.text(elapsed),
-        );
-        let (results, source_failure) = copied?;
-        if let Some(failure) = &source_failure {
-            let server = self.session.server(self.source);
-            let text = failure_lines(COMMAND.name, default_context, server, failure);
-            self.session.console.print(&text);
-        }
-        Ok(results)
-    }
-
-    /// Reports what was copied, compares the servers again, and returns the plan for what still differs. That plan
-    /// lacks a destination that could not be compared. After Ctrl-C nothing is compared, so it has no destination.
-    fn report_and_plan_again(&mut self, plans: &[DestinationPlan], results: &[TransferResult]) -> Plan {
-        for result in results {
-            let text = describe_result(self.session, result);
-            self.session.console.print(&text);
-        }
-        let refusing =
-            Vec::from_iter(results.iter().filter(|it| it.would_end_quorum).map(|it| it.destination));
-        if !refusing.is_empty() {
-            let hint = for_ended_quorum(self.session, &refusing);
-            self.session.console.hint(&hint);
-        }
-        if let Some(hint) = ending_logins(self.session, results) {
-            self.session.console.hint(&hint);
-        }
-        let is_interrupted = self.session.interrupt.is_raised();
-        if is_interrupted || results.iter().any(|result| result.unfinished() > 0) {
-            let kept = if is_interrupted {
-                "Interrupted: completed copies are kept."
-            } else {
-                "Completed copies are kept."
-            };
-            let text = format!("{kept} Run syncHSM again to copy the rest.\n");
-            self.session.console.print(&text);
-        }
-        if is_interrupted {
-            return Plan::default();
-        }
-
-        let Ok(inventories) = self.compare_servers() else { return Plan::default() };
-        warn_of_renumbered_users(self.session, &inventories, plans, |destination, name| {
-            let results = results.iter().filter(|result| result.destination == destination);
-            results.flat_map(|result| &result.failed_users).any(|(failed, _)| failed == name)
-        });
-        self.facts(&inventories).map_or_default(|facts| plan(&facts, &self.wanted))
-    }
-
-    /// Reports what still differs. `covers_all_servers` is false if a destination was left out because it could not be
-    /// compared. The command then fails even if the other destinations match.
-    fn finish(
-        &mut self,
-        results: &[TransferResult],
-        remaining_plans: &[DestinationPlan],
-        covers_all_servers: bool,
-    ) -> Result<(), Stop> {
-        let mut are_all_compared = covers_all_servers;
-        let mut text = String::new();
-        let has_source_failed = self.session.tally.latest_failure(self.source).is_some();
-        // Unless the source has failed, it counts as successful, but has no data of its own for `--output json`.
-        if !has_source_failed {
-            self.session.tally.record_data(self.source, Value::Null);
-        }
-        for result in results {
-            let server_name =
-                self.session.server(result.destination).map(ToString::to_string).unwrap_or_default();
-            let remaining = remaining_plans.iter().find(|plan| plan.destination == result.destination);
-            match remaining {
-                Some(plan) if plan.is_fulfilled() => {}
-                Some(_) => self.session.tally.note_differences(),
-                None => {
-                    are_all_compared = false;
-                    // `record_data` below replaces the destination's failure, which the summary must still give.
-                    let tally = &mut self.session.tally;
-                    match tally.latest_failure(result.destination).map(ToString::to_string) {
-                        Some(failure) => tally.unusable(result.destination, &failure),
-                        // Without the source, no destination can be compared, so the summary names only the source.
-                        None if has_source_failed => {}
-                        None => tally.unusable(result.destination, "could not be compared after the copies"),
-                    }
-                }
-            }
-            text.push_str(&format_verdict(&server_name, self.source, &self.wanted.selection, remaining));
-            self.session
-                .tally
-                .record_data(result.destination, json_data(result, remaining, self.wanted.deleting));
-        }
-
-        for Missed { member, .. } in &self.missed {
-            self.session.tally.note_differences();
-            text.push_str(&format!(
-                "Compared: server {} is behind server {member} of its cluster\n",
-                self.source
-            ));
-        }
-
-        let left = findings(self.session, remaining_plans, SkipReason::is_difference, Items::brief);
-        self.session.tally.note_findings(left);
-
-        let all_match = are_all_compared && !self.session.tally.has_differences();
-        if all_match {
-            text.push_str("syncHSM success\n");
-        }
-        self.session.console.print(&text);
-        let mut hints = catching_up(self.session, self.source, &self.missed, remaining_plans);
-        hints.extend(source_repairs(self.session, self.source, remaining_plans, &Labels::default()));
-        hints.extend(kept_repairs(
-            self.session,
-            self.source,
-            remaining_plans,
-            &self.missed,
-            &Labels::default(),
-        ));
-        hints.iter().for_each(|hint| self.session.console.hint(hint));
-        self.warn_of_servers_left_behind(results);
-        warn_of_unlisted(self.session, "Not synchronized");
-        if all_match { Ok(()) } else { Err(Stop::Different) }
-    }
-
-    /// HSMs do not pass users on to the rest of their cluster, and pass keys on only later. So this names the servers of
-    /// the destinations' clusters that the command has not addressed.
-    fn warn_of_servers_left_behind(&mut self, results: &[TransferResult]) {
-        let Some((_, destinations)) = self.scope.split_first() else { return };
-        if destinations.len() > 1 && self.scope.len() == self.session.cluster.servers().len() {
-            return;
-        }
-        let command_for = |list: &str| match &self.wanted.selection {
-            Selection::Everything => format!("syncHSM {list}"),
-            Selection::Users => format!("syncHSM {list} users"),
-            Selection::Keys => format!("syncHSM {list} keys"),
-            Selection::KeysOf(owner) => format!("syncHSM {list} {owner}"),
-        };
-
-        if !self.covered_users.is_empty() {
-            warn_after_sync_hsm(self.session, self.source, destinations, &self.covered_users, command_for);
-        }
-        if results.iter().any(|result| result.copied.keys > 0) {
-            let has_replaced = results.iter().any(|result| result.has_replaced_keys);
-            let copied = if has_replaced { CopiedKeys::SomeReplaced } else { CopiedKeys::AllNew };
-            note_after_copy(self.session, destinations, copied, command_for);
-        }
     }
 }

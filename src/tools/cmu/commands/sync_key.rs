@@ -2,18 +2,19 @@
 
 use crate::tools::cmu::arguments::KEY_HANDLE;
 use crate::tools::cmu::arguments::destinations::{DESTINATIONS, Destinations};
-use crate::tools::cmu::compare::{check_copied_key, obstacle_to_key, warn_after_key_copy};
+use crate::tools::cmu::compare::{Withheld, check_copied_key, obstacle_to_key, warn_after_key_copy};
 use crate::tools::cmu::fan_out::left_behind::warn_of_waiting_key;
 use crate::tools::cmu::fan_out::replication::{CopiedKeys, note_after_copy};
 use crate::tools::cmu::transfer::route::{CopyRoute, SyncCommand, copy_and_report, copy_to_each};
 use crate::tools::cmu::{Action, Command, Intent, Session, Stop, Successor};
 use crate::tools::grammar::Permission;
-use client::cluster::ServerError;
-use client::copying::Key;
+use client::cluster::{ServerError, ServerResult};
+use client::copying::{Key, Keys};
 use protocol::Refusal;
-use protocol::direction::Route;
+use protocol::direction::{Planned, Route};
 use protocol::key::KeyHandle;
-use protocol::masked::{InsertKey, InsertOutcome};
+use protocol::masked::{InsertKey, InsertOutcome, KeyCopy};
+use protocol::right::Right;
 
 pub(in crate::tools::cmu) static COMMAND: Command = Command {
     name: "syncKey",
@@ -23,8 +24,8 @@ pub(in crate::tools::cmu) static COMMAND: Command = Command {
     description: "\
 Copies a key from the selected server to another one, with its handle, attributes, owner, sharing and quorum. Its
 users are matched by type and name; copy any missing ones with syncUser first. If the destination has a copy that
-differs, the command prompts before replacing it. If one of the key's users has the name of a deleted user, all members
-of the destination's cluster must be listed and logged in, and none may still have the deleted user.
+differs, the command prompts before replacing it. A user who has the name of a deleted user gets a key or a share
+only if all members of the destination's cluster answer, and none still has the deleted user.
 
 The destination can also be a list, such as 3-5 or 3,4, or all. The other HSMs of a destination's cluster get the key
 only later, by replication. The exit code is 4 if the copy fails for only some destinations, or if one keeps a part of its own
@@ -53,15 +54,8 @@ impl Action for SyncKey {
 
         let mut copied = None;
         let result = copy_to_each(session, source, &destinations, |session, route| {
-            if let Some(reason) =
-                obstacle_to_key(session, Route { source, destination: route.destination }, handle)
-            {
-                session.console.print(&format!("syncKey failed: Key {handle}: {reason}\n"));
-                session.tally.left_out(route.destination, &reason.to_string());
-                return Err(Stop::Servers);
-            }
-            let inserted = copy_and_report(session, route, &destinations, &*self)?;
-            let result = check_copied_key(session, source, route.destination, handle, &inserted);
+            let withheld = obstacle_to_key(session, Route { source, destination: route.destination }, handle);
+            let (inserted, result) = copy_key(session, route, &destinations, handle, withheld)?;
             warn_after_key_copy(session, source, route.destination, handle);
             copied = copied.max(match inserted {
                 InsertOutcome::Created(_) => Some(CopiedKeys::AllNew),
@@ -71,16 +65,69 @@ impl Action for SyncKey {
             result
         });
         if let Some(copied) = copied {
-            let others =
-                note_after_copy(session, &destinations, copied, |list| format!("syncKey {handle} {list}"));
+            let command_for = |list: &str| format!("syncKey {handle} {list}");
+            let others = note_after_copy(session, source, &destinations, copied, command_for);
             warn_of_waiting_key(session, source, handle, &others);
         }
         result
     }
 }
 
-impl SyncCommand for SyncKey {
+/// Copies a key to one destination, as far as it is not `withheld`. Returns what the destination did with the copy, and
+/// a failure if the key still differs there.
+fn copy_key(
+    session: &mut Session<'_>,
+    route @ CopyRoute { source, destination }: CopyRoute,
+    destinations: &[usize],
+    handle: KeyHandle,
+    withheld: Option<Withheld>,
+) -> Result<(InsertOutcome<KeyHandle>, Result<(), Stop>), Stop> {
+    match withheld {
+        None => {
+            let inserted =
+                copy_and_report(session, route, destinations, &OneKey { handle, left_out: Vec::new() })?;
+            let result = check_copied_key(session, source, destination, handle, &inserted);
+            Ok((inserted, result))
+        }
+        Some(Withheld { reason, shares: Some(left_out) }) => {
+            let inserted = copy_and_report(session, route, destinations, &OneKey { handle, left_out })?;
+            session
+                .console
+                .warn(&format!("Key {handle} on server {destination} still lacks a share: {reason}"));
+            session.tally.note_differences();
+            Ok((inserted, Err(Stop::Different)))
+        }
+        Some(Withheld { reason, shares: None }) => {
+            session.console.print(&format!("syncKey failed: Key {handle}: {reason}\n"));
+            session.tally.left_out(destination, &reason.to_string());
+            Err(Stop::Servers)
+        }
+    }
+}
+
+/// The copy of a key to one destination.
+struct OneKey {
+    handle: KeyHandle,
+    /// The shares that the copy must not give.
+    left_out: Vec<Right>,
+}
+
+impl SyncCommand for OneKey {
     type Kind = Key;
+
+    /// Only the request for a batch of keys can have terms.
+    fn insert(
+        &self,
+        session: &mut Session<'_>,
+        route: CopyRoute,
+        copy: KeyCopy,
+    ) -> ServerResult<InsertOutcome<KeyHandle>> {
+        if self.left_out.is_empty() {
+            return route.insert::<Key>(session, copy);
+        }
+        let planned = Some(Planned { left_out: self.left_out.clone(), ..Planned::default() });
+        route.insert::<Keys>(session, KeyCopy { planned, ..copy })
+    }
 
     fn command(&self) -> &'static str {
         COMMAND.name

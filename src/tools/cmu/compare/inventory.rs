@@ -12,7 +12,8 @@ use crate::ui::sanitize::shown;
 use protocol::compare::{KeyFingerprint, KeyFingerprints, UserDetails, UserFingerprint, UserFingerprints};
 use protocol::direction::Account;
 use protocol::key::KeyHandle;
-use protocol::stored_certificate::{CertificateId, CertificatePrint, CertificateVersion};
+use protocol::right::Right;
+use protocol::stored_certificate::{CertificateId, CertificatePrint};
 use protocol::user::{UserId, UserType};
 
 /// A user's type and case-folded name.
@@ -36,6 +37,11 @@ impl Name {
 
     pub(in crate::tools::cmu) fn account(&self) -> Account {
         Account::new(self.user_type, &self.folded)
+    }
+
+    /// Returns the right that a key has if it is shared with this user.
+    pub(in crate::tools::cmu) fn share(&self) -> Right {
+        Right::Share(self.folded.clone())
     }
 
     /// Returns the user as JSON.
@@ -144,9 +150,7 @@ impl Inventory {
 
     /// Returns whether a certificate has content with this hash, under whichever ID.
     pub(super) fn has_certificate(&self, hash: &[u8; 32]) -> bool {
-        self.certificates
-            .values()
-            .any(|it| matches!(&it.version, CertificateVersion::Stored(_, own) if own == hash))
+        self.certificates.values().any(|certificate| certificate.content() == Some(hash))
     }
 
     /// Returns whether every user has the same ID on both servers.

@@ -6,7 +6,7 @@ use super::inventory::{Inventory, Name};
 use super::plan::{Facts, ListedMember, Membership, UnlistedMember, Wanted};
 use super::recent_users::LOOK_UP_TIMEOUT;
 use crate::tools::cmu::Session;
-use client::cluster::{Peers, Server, authenticated_users_uncounted, peers};
+use client::cluster::{Peers, Server, authenticated_lives, peers};
 use protocol::compare::PrintUsers;
 use protocol::direction::{Evidence, Route};
 
@@ -60,11 +60,10 @@ pub(super) fn fetch_membership(
     let lists = if successors.is_empty() {
         vec![None; unlisted.len()]
     } else {
-        session.watched(async |_| authenticated_users_uncounted(&unlisted, LOOK_UP_TIMEOUT).await)
+        session.watched(async |_| authenticated_lives(&unlisted, LOOK_UP_TIMEOUT).await)
     };
-    for (dial, list) in unlisted.into_iter().zip(lists) {
-        let users = list.map(|rows| rows.iter().map(|user| Name::new(user.user_type, &user.name)).collect());
-        membership.unlisted.push(UnlistedMember { hostname: dial.hostname, port: dial.port, users });
+    for (dial, lives) in unlisted.into_iter().zip(lists) {
+        membership.unlisted.push(UnlistedMember { hostname: dial.hostname, port: dial.port, lives });
     }
     membership
 }

@@ -22,6 +22,7 @@ mod preview;
 mod ranges;
 mod recent_users;
 mod reused_names;
+mod source_choice;
 
 pub(super) use brief::format_for_screen;
 pub(super) use consistency::{warn_after_key_copy, warn_before_plan};
@@ -37,7 +38,7 @@ pub(super) use membership::gather_facts;
 pub(super) use newer_users::{NewerCopy, copies_of_newer_credentials};
 pub(super) use plan::{
     Batch, CertificateChange, Conflict, DestinationPlan, HeldBack, Holdout, Items, KeyDeletion, Missed,
-    Obstacle, PlannedKey, PlannedUser, Predecessor, Presence, SkipReason, Skipped, UserDeletion,
+    Obstacle, PlannedKey, PlannedUser, Predecessor, Presence, Rival, SkipReason, Skipped, UserDeletion,
     missed_by_source,
 };
 pub use plan::{
@@ -46,4 +47,5 @@ pub use plan::{
 pub(super) use preview::format_preview;
 pub(super) use ranges::format_ranges;
 pub(super) use recent_users::{LOOK_UP_TIMEOUT, RecentUsers, users_of_each, users_of_key};
-pub(super) use reused_names::{Reuse, check_late_deletion, obstacle_to_key};
+pub(super) use reused_names::{Reuse, Withheld, check_late_deletion, obstacle_to_key};
+pub(super) use source_choice::choose_member;

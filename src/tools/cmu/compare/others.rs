@@ -33,6 +33,8 @@ pub(in crate::tools::cmu) struct SettingDifferences {
     /// Stored certificates, trust anchors, and whether clients need a certificate.
     pub(in crate::tools::cmu) certificates: Vec<OtherDifference>,
     pub(in crate::tools::cmu) quorums: Vec<OtherDifference>,
+    /// Whether `certificates` has more than stored certificates, which are all of it that a plan can repair.
+    pub(in crate::tools::cmu) has_mutual_tls_difference: bool,
 }
 
 /// Each server's reply, or `None` where the object does not exist.
@@ -127,13 +129,15 @@ pub(in crate::tools::cmu) fn compare_settings(
         .into_iter()
         .map(|(number, tls)| (number, tls.unwrap_or_default()))
         .collect();
+    let stored_count = certificates.len();
     certificates.extend(compare_mutual_tls(&mutual_tls));
+    let has_mutual_tls_difference = certificates.len() > stored_count;
     if is_officer {
         let values = mutual_tls.iter().map(|(number, tls)| (*number, tls.m_value));
         quorums.extend(quorum_difference("Cluster quorum".to_owned(), values));
     }
 
-    Ok(SettingDifferences { certificates, quorums })
+    Ok(SettingDifferences { certificates, quorums, has_mutual_tls_difference })
 }
 
 /// Compares the M values of the two services that COs approve.

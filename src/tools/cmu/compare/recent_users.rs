@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use super::inventory::{Inventory, Name};
+use crate::tools::advice::KeyVersion;
 use crate::tools::cmu::Session;
 use protocol::amendment::InspectKey;
 use protocol::compare::PrintUsers;
@@ -61,13 +62,28 @@ pub(in crate::tools::cmu) fn users_of_key(
     number: usize,
     handle: KeyHandle,
 ) -> Vec<Name> {
-    let users = users_of_each(session, &[number]).remove(&number);
-    let Some((users, key)) = users.zip(session.reply_without_fault_count(number, InspectKey { handle }))
-    else {
-        return Vec::new();
-    };
-    let (key, _) = key.into_parts();
-    [&key.owner].into_iter().chain(&key.shared_with).filter_map(|id| users.name(*id)).cloned().collect()
+    inspect_key(session, number, handle)
+        .map_or_default(|key| [key.owner].into_iter().chain(key.sharees).collect())
+}
+
+/// A key as one server has it.
+pub(super) struct InspectedKey {
+    pub(super) owner: Name,
+    pub(super) sharees: Vec<Name>,
+    pub(super) version: KeyVersion,
+}
+
+/// Returns a key with the names of its users, or `None` if the server does not show it.
+pub(super) fn inspect_key(
+    session: &mut Session<'_>,
+    number: usize,
+    handle: KeyHandle,
+) -> Option<InspectedKey> {
+    let users = users_of_each(session, &[number]).remove(&number)?;
+    let version = session.reply_without_fault_count(number, InspectKey { handle })?.into_parts();
+    let (key, _) = &version;
+    let sharees = key.shared_with.iter().filter_map(|id| users.name(*id)).cloned().collect();
+    Some(InspectedKey { owner: users.name(key.owner)?.clone(), sharees, version })
 }
 
 /// Returns a server's users, and those among them who have the name of a deleted user. If the cache lacks the latter,

@@ -7,13 +7,14 @@
 use super::inventory::Name;
 use super::membership::{fetch_membership, members_of};
 use super::plan::{Predecessor, find_predecessors};
-use super::recent_users::{successors_on, users_of_each, users_of_key};
-use crate::tools::advice::{has_newer_credentials, has_same_credentials};
+use super::recent_users::{inspect_key, successors_on, users_of_each};
+use crate::tools::advice::{has_newer_credentials, has_same_credentials, key_attribute_changes};
 use crate::tools::cmu::advice::steps::{Steps, current_user};
 use crate::tools::cmu::{Session, Stop};
 use client::cluster::Peers;
 use protocol::direction::{Evidence, RecallPast, Route};
 use protocol::key::{KeyHandle, ListKeys};
+use protocol::right::Right;
 use protocol::user::UserType;
 
 /// A cluster in which `createUser` would be the first to reuse the name of a deleted user.
@@ -113,12 +114,19 @@ pub(in crate::tools::cmu) fn check_late_deletion(session: &mut Session<'_>, name
     Ok(())
 }
 
-/// Returns the reason why `syncKey` must not copy a key, if a deleted user would get it.
+/// What `syncKey` must not copy, because a deleted user would get it.
+pub(in crate::tools::cmu) struct Withheld {
+    pub(in crate::tools::cmu) reason: Predecessor,
+    /// If the copy has other changes for a key that the destination has, the shares without which it can be made.
+    pub(in crate::tools::cmu) shares: Option<Vec<Right>>,
+}
+
+/// Returns what must wait, if the copy of a key would give a successor a key or a share too early.
 pub(in crate::tools::cmu) fn obstacle_to_key(
     session: &mut Session<'_>,
     route: Route,
     handle: KeyHandle,
-) -> Option<Predecessor> {
+) -> Option<Withheld> {
     // If the source does not show its users or the key, or the destination has no login, the copy fails by itself.
     let (source, mut names) = successors_on(session, route.source, |session, names| {
         let evidence = recall_users(session, &[route.source], names);
@@ -127,15 +135,26 @@ pub(in crate::tools::cmu) fn obstacle_to_key(
     if names.is_empty() || current_user(session, route.destination).is_none() {
         return None;
     }
-    let users = users_of_key(session, route.source, handle);
-    names.retain(|name| users.contains(name));
+    let original = inspect_key(session, route.source, handle)?;
+    names.retain(|name| original.owner == *name || original.sharees.contains(name));
+    if names.is_empty() {
+        return None;
+    }
+    let present = inspect_key(session, route.destination, handle).filter(|it| it.owner == original.owner);
+    names.retain(|name| present.as_ref().is_none_or(|it| it.owner != *name && !it.sharees.contains(name)));
     if names.is_empty() {
         return None;
     }
 
     let evidence = recall_users(session, &[route.source, route.destination], &names);
     let membership = fetch_membership(session, &evidence, route, &names);
-    find_predecessors(&evidence, &source, &membership, &names, |_, _| false).into_values().next()
+    let predecessors = find_predecessors(&evidence, &source, &membership, &names, |_, _| false);
+    let has_other_changes = present.is_some_and(|present| {
+        present.sharees.iter().any(|name| !original.sharees.contains(name))
+            || !key_attribute_changes(&present.version, &original.version).is_empty()
+    });
+    let shares = has_other_changes.then(|| predecessors.keys().map(Name::share).collect());
+    Some(Withheld { reason: predecessors.into_values().next()?, shares })
 }
 
 /// Returns what the members of the clusters of `servers` remember of these users, as far as they respond.

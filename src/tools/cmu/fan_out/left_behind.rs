@@ -95,8 +95,8 @@ pub(in crate::tools::cmu) fn warn_after_user_change(
         session.console.warn(&format!(
             "{shown_user} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
              --all-members, and log in\n\
-             Its startup line that begins with E2E shows the number of that server. Copy in server mode: server {}, \
-             then {command} <server-number>",
+             At startup, the console then shows the number of that server, after the words E2E enabled on server.\n\
+             Copy in server mode: server {}, then {command} <server-number>",
             format_address(&dial.hostname, dial.port),
             route.destination,
             route.source
@@ -129,20 +129,31 @@ pub(in crate::tools::cmu) fn warn_after_sync_hsm(
     }
 }
 
-/// Warns if any of `servers` lacks a user of a key, because neither replication nor a copy can bring the key there.
+/// Warns if any of these members lacks a user of a key, because neither replication nor a copy can bring the key there.
 pub(in crate::tools::cmu) fn warn_of_waiting_key(
     session: &mut Session<'_>,
     source: usize,
     handle: KeyHandle,
-    servers: &[usize],
+    Peers { listed, unlisted }: &Peers,
 ) {
-    if servers.is_empty() {
+    if listed.is_empty() && unlisted.is_empty() {
         return;
     }
+    let lists = session.watched(async |_| authenticated_users_uncounted(unlisted, LOOK_UP_TIMEOUT).await);
     for user in users_of_key(session, source, handle) {
-        let mismatches = find_mismatches(session, source, std::slice::from_ref(&user), servers);
+        let subject = format!("But key {handle} waits for {user}, who is missing");
+        let is_user = |row: &UserRow| Name::new(row.user_type, &row.name) == user;
+        for (dial, users) in unlisted.iter().zip(&lists) {
+            if users.as_ref().is_some_and(|users| !users.iter().any(is_user)) {
+                let address = format_address(&dial.hostname, dial.port);
+                session.console.warn(&format!(
+                    "{subject} on {address}; start the console with --all-members, and let a CO copy that user first"
+                ));
+            }
+        }
+
+        let mismatches = find_mismatches(session, source, std::slice::from_ref(&user), listed);
         if let Some(lacking) = mismatches.get(&(Mismatch::Missing, vec![user.clone()])) {
-            let subject = format!("But key {handle} waits for {user}, who is missing");
             let command_for = |list: &str| format!("syncUser {user} {list}");
             warn_of_servers(session, &subject, lacking, "; let a CO copy that user first", command_for);
         }

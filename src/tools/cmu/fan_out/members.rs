@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::tools::cmu::Session;
 use crate::tools::sdk3::format_address;
-use client::cluster::{UnlistedMembers, all_unlisted};
+use client::cluster::{MissedMembers, UnlistedMembers, all_unlisted};
 use files::config::Config;
 use protocol::device::Member;
 
@@ -30,6 +30,26 @@ pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, do
     }
 
     let missed = session.missed_members(done);
+    record_missed(session, command, &missed, "on that server");
+}
+
+/// Records the members of the destinations' clusters that a copy of all users has missed.
+pub(in crate::tools::cmu) fn record_members_without_copy(
+    session: &mut Session<'_>,
+    command: &str,
+    destinations: &[usize],
+) {
+    let is_destination = |member: &usize| destinations.contains(member);
+    let asked =
+        Vec::from_iter(session.clusters().into_iter().filter_map(|it| it.into_iter().find(is_destination)));
+    let config = session.config_with_disabled_entries();
+    let missed = session
+        .without_fault_count(async |cluster| MissedMembers::of_servers(cluster, &config, &asked).await);
+    record_missed(session, command, &missed, "in that session");
+}
+
+/// `place` says where to repeat the command.
+fn record_missed(session: &mut Session<'_>, command: &str, missed: &MissedMembers, place: &str) {
     for (source, member) in &missed.members {
         let address = format_address(&member.hostname, member.port);
         let fact = format!("{command} was not done on {address}, which is in the cluster of server {source}");
@@ -39,8 +59,8 @@ pub(super) fn record_missed_members(session: &mut Session<'_>, command: &str, do
                 .warn(&format!("{fact}; a disabled entry of the configuration is taken to stand for it"));
         } else {
             session.tally.note_missed_member(format!(
-                "{fact} but not in the configuration; start the console with --all-members, and repeat the command on \
-                 that server"
+                "{fact} but not in the configuration; start the console with --all-members, and repeat the command \
+                 {place}"
             ));
         }
     }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use crate::tools::cmu::Session;
 use crate::tools::cmu::compare::{format_ranges, format_servers};
 use crate::tools::sdk3::format_address;
-use client::cluster::{Server, peers};
+use client::cluster::{Peers, Server, peers};
 
 /// The widest line of the note, in columns. A line with a longer list of servers gets a shorter wording.
 const MAX_WIDTH: usize = 100;
@@ -30,14 +30,15 @@ pub(in crate::tools::cmu) enum CopiedKeys {
     SomeReplaced,
 }
 
-/// Gives the note after `syncKey` or `syncHSM`, and returns the servers that it names. `command_for` returns the command
+/// Gives the note after `syncKey` or `syncHSM`, and returns the members that it names. `command_for` returns the command
 /// that makes the same copy to a list of servers.
 pub(in crate::tools::cmu) fn note_after_copy(
     session: &mut Session<'_>,
+    source: usize,
     destinations: &[usize],
     copied: CopiedKeys,
     command_for: impl Fn(&str) -> String,
-) -> Vec<usize> {
+) -> Peers {
     let mut listed = BTreeSet::new();
     let mut unlisted = Vec::new();
     for destination in destinations.iter().copied() {
@@ -55,8 +56,8 @@ pub(in crate::tools::cmu) fn note_after_copy(
         }
     }
 
-    // The selected server is the copy's source, so it is up to date even if it belongs to the same cluster.
-    listed.retain(|number| Some(*number) != session.pinned && !destinations.contains(number));
+    // The source is up to date even if it belongs to the same cluster.
+    listed.retain(|number| *number != source && !destinations.contains(number));
     let listed = Vec::from_iter(listed);
     let mut others: Vec<String> =
         unlisted.iter().map(|dial| format_address(&dial.hostname, dial.port)).collect();
@@ -64,7 +65,7 @@ pub(in crate::tools::cmu) fn note_after_copy(
         others.insert(0, format_servers(&listed));
     }
     if others.is_empty() {
-        return listed;
+        return Peers::default();
     }
 
     let statement = session.replication_notes.statement(&others.join(", "));
@@ -78,7 +79,7 @@ pub(in crate::tools::cmu) fn note_after_copy(
         "To give every HSM a server number to copy to, start the console with --all-members".to_owned()
     };
     session.console.warn(&format!("{statement}\n{advice}"));
-    listed
+    Peers { listed, unlisted }
 }
 
 impl ReplicationNotes {

@@ -78,6 +78,7 @@ impl Data for protocol::obstacles::Obstacles {}
 impl Data for UserFingerprints {}
 impl Data for KeyFingerprints {}
 impl Data for protocol::key_summary::KeySummaries {}
+impl Data for protocol::direction::Lives {}
 impl Data for protocol::direction::Past {}
 impl Data for protocol::masked::LeftOut {}
 impl Data for protocol::mirror::DeletionProof {}

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::certificates::change_certificates;
 use super::deleting::Deleter;
 use super::{TransferProgress, TransferResult};
-use crate::tools::cmu::compare::{Batch, CertificateChange, Plan, PlannedKey, PlannedUser, Step};
+use crate::tools::cmu::compare::{Batch, CertificateChange, Name, Plan, PlannedKey, PlannedUser, Step};
 use client::cluster::{Cluster, PrepareError, ServerError};
 use client::copying::{AfterFailure, Control, Destination, Keys, User, batches, copy};
 use client::interrupt::Interrupt;
@@ -32,7 +32,7 @@ pub(in crate::tools::cmu) async fn execute_plan(
         control: &control,
         deleter: Deleter::new(&control),
         results: plan.destinations().iter().map(|it| (it.destination, TransferResult::new(it))).collect(),
-        waiting_keys: Vec::new(),
+        absent_successors: Vec::new(),
         source_failure: None,
     };
     for step in &plan.steps {
@@ -61,8 +61,8 @@ struct Execution<'a> {
     control: &'a Control<'a>,
     deleter: Deleter<'a>,
     results: BTreeMap<usize, TransferResult>,
-    /// The keys of each successor who has not reached a destination, with that destination.
-    waiting_keys: Vec<(usize, &'a [KeyHandle])>,
+    /// Each successor who has not reached a destination, after that destination.
+    absent_successors: Vec<(usize, &'a Name)>,
     source_failure: Option<ServerError>,
 }
 
@@ -110,7 +110,7 @@ impl<'a> Execution<'a> {
         for (users, planned) in copies.iter_mut().zip(batch.values()) {
             // A key that is left may be a deleted user's, whose successor would inherit it.
             if self.deleter.has_left_keys(users.number) {
-                for successor in planned.iter().filter(|user| user.keys_of_successor.is_some()) {
+                for successor in planned.iter().filter(|user| user.is_successor) {
                     users.leave_out(successor.id, "a deleted namesake may still have keys");
                 }
             }
@@ -119,14 +119,9 @@ impl<'a> Execution<'a> {
 
         for (users, planned) in copies.iter().zip(batch.values()) {
             self.results.entry(users.number).or_default().add_users(planned, users);
-            for user in planned {
-                if let Some(keys) = &user.keys_of_successor
-                    && !users.copied.contains(&user.id)
-                    && !users.equal.contains(&user.id)
-                {
-                    self.waiting_keys.push((users.number, keys));
-                }
-            }
+            let has_arrived = |id: &UserId| users.copied.contains(id) || users.equal.contains(id);
+            let absent = planned.iter().filter(|user| user.is_successor && !has_arrived(&user.id));
+            self.absent_successors.extend(absent.map(|user| (users.number, &user.name)));
         }
         Ok(())
     }
@@ -137,18 +132,22 @@ impl<'a> Execution<'a> {
         batch: &Batch<PlannedKey>,
     ) -> Result<(), PrepareError> {
         let mut copies = key_copies(batch);
-        for keys in &mut copies {
+        for (keys, planned) in copies.iter_mut().zip(batch.values()) {
             // A destination that was lost while the users were copied gets no keys.
             keys.lost = self.results.get(&keys.number).and_then(|result| result.lost.clone());
 
             // Keys replicate, so a successor's keys would reach her deleted namesake from any member of that cluster.
-            let number = keys.number;
-            let waiting = self.waiting_keys.iter().filter(|(member, _)| self.are_fellows(*member, number));
-            for handle in waiting.flat_map(|(_, handles)| *handles) {
-                keys.leave_out(
-                    *handle,
-                    "one of its users is another user of that name in the destination's cluster",
-                );
+            let absent =
+                self.absent_successors.iter().filter(|(member, _)| self.are_fellows(*member, keys.number));
+            let absent = BTreeSet::from_iter(absent.map(|(_, name)| *name));
+            for key in planned.iter().filter(|key| key.recipients().any(|name| absent.contains(name))) {
+                match key.terms_without(|name| absent.contains(name)) {
+                    Some(terms) => drop(keys.planned.insert(key.handle, terms)),
+                    None => keys.leave_out(
+                        key.handle,
+                        "one of its users is another user of that name in the destination's cluster",
+                    ),
+                }
             }
         }
 

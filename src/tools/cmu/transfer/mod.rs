@@ -1,7 +1,8 @@
 //! Copies users and keys between servers.
 //!
-//! `execution` takes the steps of a plan for `syncHSM`, with the help of `deleting` and `certificates`, and this file has
-//! their results. [`route`] copies one object, for `syncKey` and `syncUser`.
+//! [`sync_run`] is the course of a `syncHSM`. `execution` takes the steps of its plan, with the help of `deleting` and
+//! `certificates`, and this file has their results.
+//! [`route`] copies one object, for `syncKey` and `syncUser`.
 
 mod certificates;
 mod deleting;
@@ -10,6 +11,7 @@ mod execution;
 mod progress;
 pub(super) mod route;
 pub(super) mod summary;
+pub(super) mod sync_run;
 
 use super::compare::{DestinationPlan, Name, PlannedUser};
 use client::cluster::ServerError;
@@ -39,6 +41,8 @@ pub(super) struct TransferResult {
     pub(super) bytes: u64,
     /// The users whose copy failed, each with the reason.
     pub(super) failed_users: Vec<(Name, String)>,
+    /// The users who could not be replaced because they are logged in on this server.
+    logged_in: Vec<Name>,
     /// The keys whose copy failed, each with the reason.
     pub(super) failed_keys: Vec<(KeyHandle, String)>,
     /// Whether a copy has failed because a key's quorum cannot do without a user.
@@ -73,8 +77,11 @@ impl TransferResult {
         self.add_totals(users);
         self.copied.users += users.copied.len();
         for (id, error) in &users.failed {
-            let user = planned.iter().find(|user| user.id == *id);
-            self.failed_users.extend(user.map(|user| (user.name.clone(), describe_copy_error(error))));
+            let Some(user) = planned.iter().find(|user| user.id == *id) else { continue };
+            self.failed_users.push((user.name.clone(), describe_copy_error(error)));
+            if matches!(error, CopyError::Failed(ServerError::Refused(Refusal::UserIsLoggedIn))) {
+                self.logged_in.push(user.name.clone());
+            }
         }
     }
 
@@ -101,9 +108,9 @@ impl TransferResult {
         }
     }
 
-    /// Returns the users whom a login has kept from being deleted.
-    pub(super) fn logged_in_leavers(&self) -> &[Name] {
-        self.deletions.as_ref().map_or(&[], |deletions| &deletions.logged_in)
+    /// Returns the users whom a login has kept from being replaced or deleted.
+    pub(super) fn logged_in_users(&self) -> impl Iterator<Item = &Name> {
+        self.logged_in.iter().chain(self.deletions.iter().flat_map(|deletions| &deletions.logged_in))
     }
 
     /// Returns the number of planned copies that were never attempted, or whose outcome is unknown.

@@ -46,6 +46,16 @@ pub(in crate::tools::cmu) trait SyncCommand {
         Ok(())
     }
 
+    /// Inserts the object on the destination.
+    fn insert(
+        &self,
+        session: &mut Session<'_>,
+        route: CopyRoute,
+        copy: KeyCopy,
+    ) -> ServerResult<InsertOutcome<<Self::Kind as Copyable>::Id>> {
+        route.insert::<Self::Kind>(session, copy)
+    }
+
     /// Prints the result of one phase. AWS's CMU does that only for `syncUser`.
     fn print_phase(&self, _session: &mut Session<'_>, _phase: CopyPhase, _failure: Option<&ServerError>) {}
 
@@ -118,7 +128,8 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
     let object = route.finish(session, command, CopyPhase::Extract, extracted)?;
 
     // Let the destination compare first: the object is encrypted, so only an HSM can tell whether it differs.
-    let mut inserted = route.insert::<T::Kind>(session, &object, OnConflict::Compare);
+    let mut inserted =
+        command.insert(session, route, KeyCopy { object, existing: OnConflict::Compare, planned: None });
     if let Ok(InsertOutcome::Differs(_, differences)) = &inserted {
         let name = command.name(session, route);
         route.confirm_replacing(session, &name, differences)?;
@@ -127,7 +138,8 @@ pub(in crate::tools::cmu) fn copy_and_report<T: SyncCommand>(
         // fails, record the destination as unchanged, as after a dry run.
         session.tally.accepted(route.destination);
         let object = route.extract_again(session, command)?;
-        inserted = route.insert::<T::Kind>(session, &object, OnConflict::Replace);
+        inserted =
+            command.insert(session, route, KeyCopy { object, existing: OnConflict::Replace, planned: None });
     }
 
     let inserted = route.finish(session, command, CopyPhase::Insert, inserted)?;
@@ -190,17 +202,12 @@ impl CopyRoute {
         }
     }
 
-    fn insert<K: Copyable>(
+    pub(in crate::tools::cmu) fn insert<K: Copyable>(
         self,
         session: &mut Session<'_>,
-        object: &MaskedObject,
-        on_conflict: OnConflict,
+        copy: KeyCopy,
     ) -> ServerResult<InsertOutcome<K::Id>> {
-        let Some(insert) =
-            K::insert(vec![KeyCopy { object: object.clone(), existing: on_conflict, planned: None }])
-        else {
-            return not_sent();
-        };
+        let Some(insert) = K::insert(vec![copy]) else { return not_sent() };
         let responses = session.execute(&[self.destination], &prepare_request(insert)?);
         only_result(K::inserted(responses.into_iter().next().unwrap_or_else(not_sent), BATCH_SIZE))
     }

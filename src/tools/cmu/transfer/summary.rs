@@ -64,7 +64,7 @@ pub(in crate::tools::cmu) fn findings(
         };
         let verb = match reason {
             SkipReason::NotDeleted(_) => "deleted",
-            SkipReason::Kept(_) => "changed",
+            SkipReason::Kept(_) | SkipReason::BesideRival(_) => "changed",
             SkipReason::OnlyOnDestination
             | SkipReason::DeletedOnSource
             | SkipReason::HeldBack(_)
@@ -83,21 +83,19 @@ fn format_counts(ObjectCounts { users, keys }: ObjectCounts) -> String {
 pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &TransferResult) -> String {
     let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
     let mut text = format!("{server_name}: {} copied\n", format_counts(result.copied));
-    text += &failure_lines(&format!("{server_name}: failed"), &result.failed_users, &result.failed_keys);
-    if let Some(Deletions { deleted, failed_users, failed_keys, .. }) = &result.deletions {
-        text += &format!("{server_name}: {} deleted\n", format_counts(*deleted));
-        text += &failure_lines(&format!("{server_name}: not deleted"), failed_users, failed_keys);
+    text += &failed_copies(&server_name, result);
+    if let Some(deletions) = &result.deletions {
+        text += &format!("{server_name}: {} deleted\n", format_counts(deletions.deleted));
+        text += &failed_deletions(&server_name, deletions);
     }
 
-    let CertificateResults { copied, removed, failed } = &result.certificates;
+    let CertificateResults { copied, removed, .. } = &result.certificates;
     for (count, verb) in
         [(*copied, "copied"), (*removed, "deleted")].into_iter().filter(|(count, _)| *count > 0)
     {
         text += &format!("{server_name}: {} {verb}\n", counted(count, "certificate"));
     }
-    if let Some((label, reason)) = failed {
-        text += &format!("{server_name}: failed: Certificate \"{label}\": {reason}\n");
-    }
+    text += &failed_certificate(&server_name, &result.certificates);
 
     if let Some(failure) = &result.lost {
         text.push_str(&format!("{server_name}: {failure}\n"));
@@ -106,6 +104,30 @@ pub(in crate::tools::cmu) fn describe_result(session: &Session<'_>, result: &Tra
         text.push_str(&format!("{server_name}: {} not copied or in doubt\n", result.unfinished()));
     }
     text
+}
+
+/// Returns a line for each reason why a copy or a deletion has failed on one destination.
+pub(in crate::tools::cmu) fn failures(session: &Session<'_>, result: &TransferResult) -> Vec<String> {
+    let server_name = session.server(result.destination).map(ToString::to_string).unwrap_or_default();
+    let deletions = result.deletions.as_ref();
+    let text = failed_copies(&server_name, result)
+        + &deletions.map_or_default(|deletions| failed_deletions(&server_name, deletions))
+        + &failed_certificate(&server_name, &result.certificates);
+    text.lines().map(str::to_owned).collect()
+}
+
+fn failed_copies(server_name: &str, result: &TransferResult) -> String {
+    failure_lines(&format!("{server_name}: failed"), &result.failed_users, &result.failed_keys)
+}
+
+fn failed_deletions(server_name: &str, deletions: &Deletions) -> String {
+    failure_lines(&format!("{server_name}: not deleted"), &deletions.failed_users, &deletions.failed_keys)
+}
+
+fn failed_certificate(server_name: &str, CertificateResults { failed, .. }: &CertificateResults) -> String {
+    failed.as_ref().map_or_default(|(label, reason)| {
+        format!("{server_name}: failed: Certificate \"{label}\": {reason}\n")
+    })
 }
 
 /// Formats a line for the users, and one for the keys, that have failed for each reason.

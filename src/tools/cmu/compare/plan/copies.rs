@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Conflict, HeldBack, Name, PlannedKey, PlannedUser, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
-use protocol::direction::{Kept, Objection, Planned};
+use protocol::direction::{HeldRight, Kept, KeyPlan, Objection, Planned};
 use protocol::key::{KeyHandle, MAX_KEYS};
 use protocol::masked::OnConflict;
 use protocol::right::Right;
@@ -24,7 +24,7 @@ impl Planner<'_> {
                 name: name.clone(),
                 on_conflict,
                 terms,
-                keys_of_successor: None,
+                is_successor: false,
             };
             match self.user_action(name, details) {
                 // With a quorum for user management, even this copy would need approvals.
@@ -38,9 +38,8 @@ impl Planner<'_> {
                 }
                 Ok(Some((on_conflict, terms))) => {
                     user_count = user_count.saturating_add(usize::from(on_conflict == OnConflict::Compare));
-                    let keys_of_successor =
-                        self.evidence.has_namesakes(&name.account(), self.route).then(Vec::new);
-                    self.draft.users.push(PlannedUser { keys_of_successor, ..copy(on_conflict, terms) });
+                    let is_successor = self.evidence.has_namesakes(&name.account(), self.route);
+                    self.draft.users.push(PlannedUser { is_successor, ..copy(on_conflict, terms) });
                 }
                 Err(reason) => self.skip_user(name, reason),
             }
@@ -164,17 +163,6 @@ impl Planner<'_> {
                 Err(reason) => self.skip_key(key.handle, reason),
             }
         }
-        self.note_keys_of_successors();
-    }
-
-    fn note_keys_of_successors(&mut self) {
-        let Self { source, draft, .. } = self;
-        for user in &mut draft.users {
-            let Some(handles) = &mut user.keys_of_successor else { continue };
-            let copied = draft.keys.iter().filter_map(|copy| source.keys.get(copy.handle));
-            let own = copied.filter(|key| key.owner == user.id || key.shared_with.contains(&user.id));
-            handles.extend(own.map(|key| key.handle));
-        }
     }
 
     /// Decides about a key, and notes what its copy must not give or take. `available_users` are the users that the
@@ -185,46 +173,81 @@ impl Planner<'_> {
         present: Option<&KeyFingerprint>,
         available_users: &BTreeSet<Name>,
     ) -> Decision<PlannedKey> {
-        let source = self.source;
-        let copy = |on_conflict, terms, kept| PlannedKey {
-            handle: key.handle,
-            on_conflict,
-            size: key.size,
-            terms,
-            kept,
-        };
-        let owner = source.owner(key);
         if let Some(present) = present
             && !self.needs_replacing(key, present)?
         {
             if key.withdrawals != present.withdrawals
                 && let Some(terms) = self.evidence.plan_history(key.reference(), self.route)
             {
-                self.draft.equal_keys.push(copy(OnConflict::Compare, terms, Vec::new()));
+                let copy = self.copy_of(key, Some(present), terms, Vec::new());
+                self.draft.equal_keys.push(PlannedKey { on_conflict: OnConflict::Compare, ..copy });
             }
             return Ok(None);
         }
 
         let plan = self.evidence.plan_key(key.reference(), self.route, self.wanted.restoring);
-        let plan = plan.map_err(|objection| self.held_back(None, objection))?;
-        let is_given = |name: &&Name| !plan.planned.left_out.contains(&Right::Share(name.account().name));
-        let users = owner.into_iter().chain(source.shared_with(key).into_iter().filter(is_given));
-        if let Some(name) = users.clone().find(|name| self.draft.remainder.namesakes.contains(name)) {
-            return Err(SkipReason::Conflict(Conflict::UserIsNamesake(name.clone())));
-        }
-        let absent = BTreeSet::from_iter(users.filter(|name| !available_users.contains(name)).cloned());
-        if !absent.is_empty() {
-            return Err(SkipReason::Conflict(Conflict::UsersMissing(Vec::from_iter(absent))));
+        let KeyPlan { planned, held_back, kept } =
+            plan.map_err(|objection| self.held_back(None, objection))?;
+        let copy = self.copy_of(key, present, planned, kept);
+
+        let namesakes = &self.draft.remainder.namesakes;
+        let is_barred = |name: &Name| namesakes.contains(name) || !available_users.contains(name);
+        let barred = BTreeSet::from_iter(copy.recipients().filter(|name| is_barred(name)).cloned());
+        if !barred.is_empty() {
+            let conflict = match copy.recipients().find(|name| namesakes.contains(name)) {
+                Some(name) => Conflict::UserIsNamesake(name.clone()),
+                None => Conflict::UsersMissing(barred.iter().cloned().collect()),
+            };
+            self.skip_key(key.handle, SkipReason::Conflict(conflict));
+            if copy.terms_without(|name| barred.contains(name)).is_none() {
+                return Ok(None);
+            }
         }
 
-        if owner.into_iter().chain(source.shared_with(key)).any(|it| !self.destination.users.contains_key(it))
+        self.note_remainder(key, held_back, &copy.kept);
+        Ok(copy.without(|name| barred.contains(name), self.source, self.route.destination, self.evidence))
+    }
+
+    /// Returns the copy of a key. `present` is the destination's version.
+    fn copy_of(
+        &self,
+        key: &KeyFingerprint,
+        present: Option<&KeyFingerprint>,
+        terms: Planned,
+        kept: Vec<Kept>,
+    ) -> PlannedKey {
+        let Self { source, destination, .. } = self;
+        let new_owner =
+            source.owner(key).filter(|owner| present.and_then(|it| destination.owner(it)) != Some(owner));
+        let present_sharees = present.map_or_default(|present| destination.shared_with(present));
+        let is_new =
+            |name: &&Name| !present_sharees.contains(name) && !terms.left_out.contains(&name.share());
+        PlannedKey {
+            handle: key.handle,
+            on_conflict: if present.is_some() { OnConflict::Replace } else { OnConflict::Compare },
+            size: key.size,
+            new_owner: new_owner.cloned(),
+            new_sharees: source.shared_with(key).into_iter().filter(is_new).cloned().collect(),
+            terms,
+            kept,
+        }
+    }
+
+    /// Notes what a key's copy does not give or take, and whether `syncKey` could.
+    fn note_remainder(&mut self, key: &KeyFingerprint, held_back: Vec<HeldRight>, kept: &[Kept]) {
+        let Self { source, destination, .. } = *self;
+        if source
+            .owner(key)
+            .into_iter()
+            .chain(source.shared_with(key))
+            .any(|it| !destination.users.contains_key(it))
         {
             self.draft.remainder.without_users.insert(key.handle);
         }
-        for (right, objection) in plan.held_back {
+        for (right, objection) in held_back {
             self.skip_key(key.handle, self.held_back(Some(right), objection));
         }
-        for kept in &plan.kept {
+        for kept in kept {
             if let Kept::Right(Right::Share(name)) = kept {
                 let sharee = Name::new(UserType::Cu, name);
                 self.draft
@@ -234,8 +257,6 @@ impl Planner<'_> {
             }
             self.skip_key(key.handle, SkipReason::Kept(kept.clone()));
         }
-        let on_conflict = if present.is_some() { OnConflict::Replace } else { OnConflict::Compare };
-        Ok((!plan.is_needless).then(|| copy(on_conflict, plan.planned, plan.kept)))
     }
 
     /// Returns whether the destination's key differs from the source's. Fails if no copy can replace it.
@@ -252,7 +273,9 @@ impl Planner<'_> {
         Ok((present.attributes, present.m_value, present.approved)
             != (key.attributes, key.m_value, key.approved)
             || destination.owner(present) != source.owner(key)
-            || destination.shared_with(present) != source.shared_with(key))
+            || destination.shared_with(present) != source.shared_with(key)
+            || (key.withdrawals != present.withdrawals
+                && self.evidence.has_ended_right(key.reference(), self.route)))
     }
 
     fn held_back(&self, right: Option<Right>, objection: Objection) -> SkipReason {

@@ -48,7 +48,7 @@ impl Planner<'_> {
     /// that a successor would inherit from her namesake.
     pub(super) fn choose_first_deletions(&mut self) {
         let Self { source, destination, draft, .. } = self;
-        let successors = draft.users.iter().filter(|user| user.keys_of_successor.is_some());
+        let successors = draft.users.iter().filter(|user| user.is_successor);
         let successors = BTreeSet::from_iter(successors.map(|user| &user.name));
         let is_in_the_way = |KeyDeletion { key: KeyRef { handle, .. }, .. }: &KeyDeletion| {
             let users = |key| destination.owner(key).into_iter().chain(destination.shared_with(key));

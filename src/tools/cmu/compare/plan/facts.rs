@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Deleting, Draft, Inventory, Name, Wanted, successors};
-use protocol::direction::Evidence;
+use protocol::direction::{Evidence, Lives};
 
 /// What the servers have said.
 pub struct Facts<'a> {
@@ -45,8 +45,8 @@ pub struct ListedMember {
 pub struct UnlistedMember {
     pub hostname: String,
     pub port: u16,
-    /// The member's users, if a successor's keys are to be copied, and the member has responded.
-    pub users: Option<BTreeSet<Name>>,
+    /// The lives of the member's users, if a successor is to get a key, and the member has responded.
+    pub lives: Option<Lives>,
 }
 
 impl<'a> Facts<'a> {
@@ -65,7 +65,7 @@ impl<'a> Facts<'a> {
 
         let mut questions = BTreeMap::new();
         for draft in self.drafts(wanted) {
-            let successors = successors::with_planned_keys(self.source, &reused, &draft);
+            let successors = successors::among_recipients(&reused, &draft);
             if !successors.is_empty() || self.deletes_users_elsewhere(&draft) {
                 questions.insert(draft.destination(), successors);
             }

@@ -1,7 +1,7 @@
 //! Finds what the source of a copy has missed in its own cluster. A clone that matches such a source still lacks a part
 //! of that cluster.
 
-use super::{Deleting, Draft, Inventory, Items, Name, Selection, SkipReason, Wanted};
+use super::{Conflict, Draft, Inventory, Items, Name, Obstacle, Selection, SkipReason, Wanted};
 use crate::tools::advice::has_newer_credentials;
 use crate::tools::cmu::compare::Inventories;
 use protocol::compare::KeyFingerprint;
@@ -17,24 +17,31 @@ pub(in crate::tools::cmu) struct Missed {
     pub(in crate::tools::cmu) has_deletions: bool,
 }
 
-/// Returns the members that are ahead of the source in what the operator has `wanted`. If the command copies only within
-/// the source's cluster, no member counts.
+/// Like [`members_ahead`], but no member counts if the command copies only within the source's cluster.
 pub(in crate::tools::cmu) fn missed_by_source(
+    inventories: &Inventories,
+    source: &Inventory,
+    wanted: &Wanted,
+) -> Vec<Missed> {
+    let is_fellow = |it: &Inventory| inventories.evidence.are_fellows(source.number, it.number);
+    if inventories.compared.iter().all(is_fellow) {
+        Vec::new()
+    } else {
+        members_ahead(inventories, source, wanted)
+    }
+}
+
+/// Returns the members that are ahead of the source in what the operator has `wanted`.
+pub(in crate::tools::cmu) fn members_ahead(
     inventories: &Inventories,
     source: &Inventory,
     wanted: &Wanted,
 ) -> Vec<Missed> {
     let Inventories { compared, fellows, evidence, .. } = inventories;
     let is_fellow = |inventory: &&Inventory| evidence.are_fellows(source.number, inventory.number);
-    if compared.iter().all(|inventory| is_fellow(&inventory)) {
-        return Vec::new();
-    }
     // Even if only keys are wanted, the source may need a user before it can have her keys.
-    let everything = Wanted {
-        selection: Selection::Everything,
-        restoring: Restoring::Nothing,
-        deleting: Deleting::Nothing,
-    };
+    let everything =
+        Wanted { selection: Selection::Everything, restoring: Restoring::Nothing, deleting: wanted.deleting };
     let catch_up = |member: &Inventory| {
         // Where the two only differ, and nothing shows that the member is the newer one, the source is taken to be right.
         let is_newer_user = |name: &&Name| {
@@ -55,8 +62,8 @@ pub(in crate::tools::cmu) fn missed_by_source(
         };
 
         let back = Draft::new([member, source], evidence, &everything, None);
-        let deleted = back.remainder.skipped.iter().filter(|it| it.reason == SkipReason::DeletedOnSource);
-        let deleted = deleted.map(|it| &it.items).filter(|_| wanted.deleting == Deleting::AsSource);
+        let deleted = deletions(&back);
+        let deleted = deleted.iter();
         let users = back.users.iter().map(|user| &user.name).filter(is_newer_user);
         let users =
             users.chain(deleted.clone().flat_map(Items::users)).filter(|_| wanted.selection.has_users());
@@ -64,7 +71,16 @@ pub(in crate::tools::cmu) fn missed_by_source(
         let keys = keys.chain(deleted.clone().flat_map(Items::keys)).filter(is_wanted_key);
         let mut items = vec![Items::Users(users.cloned().collect()), Items::Keys(keys.copied().collect())];
         if wanted.selection.has_certificates() {
-            let copied = back.certificates.iter().map(|change| &change.label);
+            let held = back
+                .remainder
+                .skipped
+                .iter()
+                .filter(|it| matches!(it.reason, SkipReason::Conflict(Conflict::Rival(_))));
+            let copied = back
+                .certificates
+                .iter()
+                .map(|change| &change.label)
+                .chain(held.flat_map(|it| it.items.certificates()));
             let removed = deleted.clone().flat_map(Items::certificates);
             items.push(Items::Certificates(copied.chain(removed).cloned().collect()));
         }
@@ -74,4 +90,20 @@ pub(in crate::tools::cmu) fn missed_by_source(
     };
     let members = compared.iter().chain(fellows).filter(is_fellow);
     members.filter(|member| member.number != source.number).filter_map(catch_up).collect()
+}
+
+/// Returns what a draft deletes, and what it would delete but for an obstacle on its destination.
+fn deletions(draft: &Draft) -> Vec<Items> {
+    let keys = draft.keys_in_the_way.iter().chain(&draft.deleted_keys).map(|deletion| deletion.key.handle);
+    let removals = draft.certificates.iter().filter(|change| change.is_removal());
+    let drafted = [
+        Items::Keys(keys.collect()),
+        Items::Users(draft.deleted_users.iter().map(|deletion| deletion.name.clone()).collect()),
+        Items::Certificates(removals.map(|change| change.label.clone()).collect()),
+    ];
+    let hindered = draft.remainder.skipped.iter().filter(|skipped| match &skipped.reason {
+        SkipReason::NotDeleted(Obstacle::KeyPerhapsRestored(_) | Obstacle::PerhapsNamesake(_)) => false,
+        reason => matches!(reason, SkipReason::NotDeleted(_)),
+    });
+    Items::merged(drafted.iter().chain(hindered.map(|skipped| &skipped.items)))
 }

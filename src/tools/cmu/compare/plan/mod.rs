@@ -35,9 +35,9 @@ use protocol::user::UserId;
 pub(in crate::tools::cmu) use destination::DestinationPlan;
 pub use facts::{Facts, ListedMember, Membership, UnlistedMember};
 pub(in crate::tools::cmu) use items::Items;
-pub(in crate::tools::cmu) use missed::{Missed, missed_by_source};
+pub(in crate::tools::cmu) use missed::{Missed, members_ahead, missed_by_source};
 pub(in crate::tools::cmu) use reasons::{
-    Conflict, HeldBack, Holdout, Obstacle, Predecessor, Presence, SkipReason, Skipped,
+    Conflict, HeldBack, Holdout, Obstacle, Predecessor, Presence, Rival, SkipReason, Skipped,
 };
 pub(in crate::tools::cmu) use steps::{Batch, KeyDeletion, PlannedKey, PlannedUser, UserDeletion};
 pub use steps::{CertificateChange, Step};
@@ -114,7 +114,7 @@ impl Plan {
 }
 
 impl Selection {
-    fn has_users(&self) -> bool {
+    pub(in crate::tools::cmu) fn has_users(&self) -> bool {
         matches!(self, Self::Everything | Self::Users)
     }
 

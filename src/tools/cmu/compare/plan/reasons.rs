@@ -28,6 +28,8 @@ pub(in crate::tools::cmu) enum SkipReason {
     Conflict(Conflict),
     /// The plan is to delete what the source's cluster has deleted, but cannot delete this object.
     NotDeleted(Obstacle),
+    /// The destination has the source's certificate, but applications may find another one in its place.
+    BesideRival(Rival),
 }
 
 /// A deletion or withdrawal that keeps a plan from copying an object, or one right of a key.
@@ -71,6 +73,17 @@ pub(in crate::tools::cmu) enum Conflict {
     /// The destination is in the source's cluster, and has removed the certificate.
     MissedRemoval,
     NewerCertificate,
+    /// Applications could not tell the certificate's copy from another one.
+    Rival(Rival),
+}
+
+/// A certificate of the destination that the source lacks, and that has the label or the key's ID of one of the source's.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::tools::cmu) struct Rival {
+    pub(in crate::tools::cmu) label: String,
+    pub(in crate::tools::cmu) fingerprint: [u8; 4],
+    /// Whether `syncHSM -delete` would remove it.
+    pub(in crate::tools::cmu) is_deletable: bool,
 }
 
 /// A member of the destination's cluster that has, or may have, a deleted user with this name.
@@ -113,6 +126,8 @@ pub(in crate::tools::cmu) enum Obstacle {
     OwnLogin,
     /// A new key of the same owner cannot be copied yet.
     AwaitsNewKeys,
+    /// The certificate that replaces this one cannot be copied yet.
+    AwaitsReplacement,
     /// The user's deletion would not reach this member of the destination's cluster.
     Member(usize, Holdout),
     /// The user's deletion would not reach a member that the configuration lacks.
@@ -134,7 +149,11 @@ impl SkipReason {
     pub(in crate::tools::cmu) fn is_difference(&self) -> bool {
         match self {
             Self::OnlyOnDestination | Self::DeletedOnSource => false,
-            Self::HeldBack(_) | Self::Kept(_) | Self::Conflict(_) | Self::NotDeleted(_) => true,
+            Self::HeldBack(_)
+            | Self::Kept(_)
+            | Self::Conflict(_)
+            | Self::NotDeleted(_)
+            | Self::BesideRival(_) => true,
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::mem::take;
 
-use super::{Draft, Name};
-use protocol::direction::{Kept, Planned};
+use super::{Draft, Inventory, Name};
+use protocol::direction::{Evidence, Kept, Planned, Route};
 use protocol::key::KeyHandle;
 use protocol::masked::OnConflict;
 use protocol::mirror::RepeatUserDeletion;
@@ -39,8 +39,8 @@ pub struct PlannedUser {
     pub on_conflict: OnConflict,
     /// What the copy may give back.
     pub terms: Planned,
-    /// If the user replaces a deleted namesake, the planned keys that she owns or shares. They must wait for her.
-    pub keys_of_successor: Option<Vec<KeyHandle>>,
+    /// Whether the user replaces a deleted namesake, who must not get the keys that are meant for her.
+    pub is_successor: bool,
 }
 
 /// The copy of a key.
@@ -55,6 +55,10 @@ pub struct PlannedKey {
     pub terms: Planned,
     /// What the destination's key keeps although the source's key differs.
     pub kept: Vec<Kept>,
+    /// The owner, unless the destination has the key with that owner already.
+    pub new_owner: Option<Name>,
+    /// The users who get a share by this copy.
+    pub new_sharees: Vec<Name>,
 }
 
 /// The deletion of a key.
@@ -107,6 +111,43 @@ fn batch<T>(drafts: &mut [Draft], list: fn(&mut Draft) -> &mut Vec<T>) -> Batch<
 }
 
 impl PlannedKey {
+    /// Returns the users who get the key by this copy.
+    pub(in crate::tools::cmu) fn recipients(&self) -> impl Iterator<Item = &Name> + Clone {
+        self.new_owner.iter().chain(&self.new_sharees)
+    }
+
+    /// Returns the terms of a copy that gives nothing to the users for whom `is_barred` holds, but still ends what the
+    /// source has ended. Returns `None` if the whole key must wait, because it is new, or one of them would own it.
+    pub(in crate::tools::cmu) fn terms_without(&self, is_barred: impl Fn(&Name) -> bool) -> Option<Planned> {
+        let barred = Vec::from_iter(self.new_sharees.iter().filter(|name| is_barred(name)));
+        let is_new = self.on_conflict == OnConflict::Compare;
+        if self.new_owner.as_ref().is_some_and(&is_barred) || (is_new && !barred.is_empty()) {
+            return None;
+        }
+        let mut terms = self.terms.clone();
+        for share in barred.into_iter().map(Name::share) {
+            terms.overridden.remove(&share);
+            terms.left_out.push(share);
+        }
+        Some(terms)
+    }
+
+    /// Restricts the copy to its [`terms_without`](Self::terms_without) some users. Returns `None` if no copy remains
+    /// that would change anything.
+    pub(super) fn without(
+        mut self,
+        is_barred: impl Fn(&Name) -> bool,
+        source: &Inventory,
+        destination: usize,
+        evidence: &Evidence,
+    ) -> Option<Self> {
+        self.terms = self.terms_without(&is_barred)?;
+        self.new_sharees.retain(|name| !is_barred(name));
+        let key = source.keys.get(self.handle)?.reference();
+        let route = Route { source: source.number, destination };
+        (!evidence.is_needless(key, route, &self.terms, &self.kept)).then_some(self)
+    }
+
     /// Returns whether the copy must not make the destination's key equal to the source's.
     pub(in crate::tools::cmu) fn is_partial(&self) -> bool {
         !self.terms.left_out.is_empty() || !self.kept.is_empty()

@@ -1,14 +1,15 @@
 //! Keeps the keys of a *successor*, who is a new user with a deleted user's name, out of a cluster in which that deleted
-//! user remains.
+//! user remains. Only what gives her a key or a share waits. A copy still ends what the source has ended.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem::take;
 
 use super::{
-    Conflict, Draft, Facts, Inventory, Items, ListedMember, Membership, Name, Predecessor, Presence,
-    SkipReason, UnlistedMember,
+    Conflict, Draft, Facts, Inventory, Items, ListedMember, Membership, Name, PlannedKey, Predecessor,
+    Presence, SkipReason, UnlistedMember,
 };
 use crate::tools::advice::has_same_credentials;
-use protocol::direction::{Evidence, Route};
+use protocol::direction::{Evidence, Life, Route};
 use protocol::key::KeyHandle;
 
 /// A draft has looked only at its own destination. But keys replicate, so the other members of that cluster count too.
@@ -25,17 +26,20 @@ pub(super) fn withhold_keys(facts: &Facts<'_>, drafts: &mut [Draft]) {
 
     for draft in drafts {
         let Some(membership) = facts.memberships.get(&draft.destination()) else { continue };
-        let successors = with_planned_keys(facts.source, &reused, draft);
+        let successors = among_recipients(&reused, draft);
         let predecessors =
             find_predecessors(facts.evidence, facts.source, membership, &successors, is_copied);
 
         let mut withheld = BTreeMap::<&Predecessor, Vec<KeyHandle>>::new();
-        draft.keys.retain(|key| {
-            let predecessor = users_of(facts.source, key.handle).find_map(|name| predecessors.get(name));
-            let Some(predecessor) = predecessor else { return true };
+        for key in take(&mut draft.keys) {
+            let Some(predecessor) = key.recipients().find_map(|name| predecessors.get(name)) else {
+                draft.keys.push(key);
+                continue;
+            };
             withheld.entry(predecessor).or_default().push(key.handle);
-            false
-        });
+            let is_barred = |name: &Name| predecessors.contains_key(name);
+            draft.keys.extend(key.without(is_barred, facts.source, draft.destination(), facts.evidence));
+        }
         for (predecessor, handles) in withheld {
             draft
                 .skip(Items::Keys(handles), SkipReason::Conflict(Conflict::Predecessor(predecessor.clone())));
@@ -50,13 +54,9 @@ pub(super) fn reused_names<'a>(facts: &Facts<'a>) -> BTreeSet<&'a Name> {
     facts.source.users.keys().filter(is_successor).collect()
 }
 
-/// Returns those of the `successors` who own or share a key that the draft copies.
-pub(super) fn with_planned_keys(
-    source: &Inventory,
-    successors: &BTreeSet<&Name>,
-    draft: &Draft,
-) -> Vec<Name> {
-    let users = draft.keys.iter().flat_map(|key| users_of(source, key.handle));
+/// Returns those of the `successors` who get a key or a share by the draft.
+pub(super) fn among_recipients(successors: &BTreeSet<&Name>, draft: &Draft) -> Vec<Name> {
+    let users = draft.keys.iter().flat_map(PlannedKey::recipients);
     BTreeSet::from_iter(users.filter(|name| successors.contains(name))).into_iter().cloned().collect()
 }
 
@@ -75,11 +75,13 @@ pub(in crate::tools::cmu::compare) fn find_predecessors(
             Some(Predecessor::Listed { member: member.number, presence, name: name.clone() })
         })
     };
-    // Anybody may list an HSM's users, but only a login shows which of two namesakes it has.
     let on_unlisted = |name: &Name| {
-        let may_have_name =
-            |member: &&UnlistedMember| member.users.as_ref().is_none_or(|it| it.contains(name));
-        let UnlistedMember { hostname, port, .. } = unlisted.iter().find(may_have_name)?;
+        let account = name.account();
+        let is_predecessor = |life: &Life| evidence.is_predecessor(&account, source.number, *life);
+        let may_have_her = |member: &&UnlistedMember| {
+            member.lives.as_ref().is_none_or(|lives| lives.get(&account).is_some_and(is_predecessor))
+        };
+        let UnlistedMember { hostname, port, .. } = unlisted.iter().find(may_have_her)?;
         Some(Predecessor::Unlisted { hostname: hostname.clone(), port: *port, name: name.clone() })
     };
     let with_predecessor = |name: &Name| Some((name.clone(), on_listed(name).or_else(|| on_unlisted(name))?));
@@ -106,13 +108,4 @@ fn presence_on(
         Some(_) => Some(Presence::OtherCredentials),
         None => Some(Presence::HiddenCredentials),
     }
-}
-
-/// Returns the owner of one of the source's keys, and then the users with whom it is shared.
-fn users_of(source: &Inventory, handle: KeyHandle) -> impl Iterator<Item = &Name> {
-    source
-        .keys
-        .get(handle)
-        .into_iter()
-        .flat_map(|key| source.owner(key).into_iter().chain(source.shared_with(key)))
 }
