@@ -341,9 +341,11 @@ impl Hsm {
 
     /// Returns the token keys whose quorum [needs](Self::needs_shares) this user.
     pub(super) fn keys_needing(&self, user: UserId) -> impl Iterator<Item = (KeyHandle, &Key)> {
-        self.token_keys().filter(move |(handle, key)| {
-            key.shared_with.contains(&user) && self.needs_shares(*handle, key, 1)
-        })
+        self.token_keys().filter(move |(handle, key)| self.needs_user(*handle, key, user))
+    }
+
+    pub(super) fn needs_user(&self, handle: KeyHandle, key: &Key, user: UserId) -> bool {
+        key.shared_with.contains(&user) && self.needs_shares(handle, key, 1)
     }
 
     /// Returns the number of a key's shares that an unshare ends.

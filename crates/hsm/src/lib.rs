@@ -69,6 +69,7 @@ mod totals;
 mod trust;
 mod unlock;
 mod user;
+mod users;
 mod work;
 mod wrap;
 mod zeroize;
@@ -124,13 +125,14 @@ use second_factor::Challenges;
 use session::Sessions;
 use stored_certificate::StoredCertificates;
 use token::Tokens;
+use users::Users;
 
 /// The state of one HSM: everything that survives a restart, and the open sessions.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hsm {
     identity: Identity,
     reboots: u32,
-    users: OrdMap<UserId, User>,
+    users: Users,
     /// The ID for the next user. IDs are never reused.
     next_user: u32,
     keys: Keys,

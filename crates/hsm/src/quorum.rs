@@ -203,7 +203,7 @@ impl Hsm {
     }
 
     pub(super) fn set_quorum_key(&mut self, id: UserId, key: Option<&QuorumKey>) {
-        if let Some(user) = self.users.get_mut(&id) {
+        if let Some(user) = self.users.get_mut(id) {
             user.quorum_key = key.cloned();
         }
     }

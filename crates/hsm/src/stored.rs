@@ -94,7 +94,7 @@ impl Hsm {
                     hsm.certificates.changes = changes;
                 }
                 Section::MutualTls(mutual_tls) => hsm.mutual_tls = mutual_tls,
-                Section::Records(records) => hsm.records = records,
+                Section::Records(records) => hsm.records = records.indexed(),
                 Section::CredentialsStamps(stamps) => hsm.credentials_stamps = stamps,
                 Section::AccountsChanged(time) => hsm.accounts_changed = time,
                 Section::Lives(lives) => hsm.lives = lives,

@@ -62,7 +62,10 @@ impl Inheritance {
     /// Returns the events that end the shares. Fails if a key's quorum cannot do without the user `id`.
     pub(crate) fn events(self, hsm: &Hsm, id: UserId) -> Result<Vec<Event>, Refusal> {
         let Self { name, ended, kept, lost } = self;
-        if hsm.keys_needing(id).any(|(handle, _)| lost.iter().any(|key| key.handle == handle)) {
+        let needs_her = |KeyRef { handle, .. }: &KeyRef| {
+            hsm.keys.token(*handle).is_ok_and(|key| hsm.needs_user(*handle, key, id))
+        };
+        if lost.iter().any(needs_her) {
             return Err(Refusal::KeyQuorumNeedsUser);
         }
         let grant = Box::new(Record::of_rights([(Right::Share(name.clone()), ended.closed())]));

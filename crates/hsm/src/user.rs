@@ -297,11 +297,7 @@ impl Decide for ResetCredentials {
 
 impl Hsm {
     pub(super) fn find_user(&self, user_type: UserType, name: &str) -> Result<(UserId, &User), Refusal> {
-        self.users
-            .iter()
-            .find(|(_, user)| user.has_name(user_type, name))
-            .map(|(id, user)| (*id, user))
-            .ok_or(Refusal::NoSuchUser)
+        self.users.find(user_type, name).ok_or(Refusal::NoSuchUser)
     }
 
     /// Returns the ID for the next user. IDs are never reused, because a client may still have an old list of users,
@@ -330,7 +326,7 @@ impl Hsm {
     pub(super) fn remove_user(&mut self, id: UserId) {
         self.credentials_stamps.remove(&id);
         self.lives.remove(id);
-        self.users.remove(&id);
+        self.users.remove(id);
         self.sessions_closed.remove(&id);
         self.original_logins.remove(&id);
         self.keys.forget_user(id);
@@ -344,7 +340,7 @@ impl Hsm {
     }
 
     pub(super) fn replace_password(&mut self, id: UserId, user_type: UserType, password: &PasswordHash) {
-        if let Some(user) = self.users.get_mut(&id) {
+        if let Some(user) = self.users.get_mut(id) {
             user.user_type = user_type;
             user.password = password.clone();
             user.failures = 0;
@@ -352,7 +348,7 @@ impl Hsm {
     }
 
     pub(super) fn count_failure(&mut self, id: UserId) {
-        if let Some(user) = self.users.get_mut(&id) {
+        if let Some(user) = self.users.get_mut(id) {
             user.failures = user.failures.saturating_add(1);
         }
     }
@@ -361,7 +357,7 @@ impl Hsm {
         // Any call of `get_mut` makes `has_keys_and_users_of` report a change, so that replication hashes all keys
         // again. Most logins have no failures to forget, so check that first.
         let has_failures = self.users.get(&id).is_some_and(|user| user.failures > 0);
-        if has_failures && let Some(user) = self.users.get_mut(&id) {
+        if has_failures && let Some(user) = self.users.get_mut(id) {
             user.failures = 0;
         }
     }

@@ -50,9 +50,9 @@ impl<A: ?Sized> Cursor<'_, A> {
             (Next::Arguments(mut all), Layout::InOrder) => {
                 let flags = all.iter().take_while(|argument| argument.flag.is_some()).count();
                 all.truncate(flags.saturating_add(1));
-                let switches = walk.open_options();
-                all.retain(|argument| !switches.iter().any(|switch| switch.is(argument)));
-                [all, switches].concat()
+                let options = walk.open_options();
+                all.retain(|argument| !options.iter().any(|option| option.is(argument)));
+                [all, options].concat()
             }
         };
         let mut words = Vec::new();

@@ -78,7 +78,10 @@ fn a_key_that_is_indestructible_on_the_clone_stays() {
 fn a_user_is_deleted_on_all_members_of_the_clone_or_on_none() {
     let mut family = after_bob_has_left();
     let output = family.play("server 0\nsyncHSM 2 -delete").with_code(4).stdout;
-    assert!(output.contains("server 3 of its cluster has the user too: use syncHSM all -delete"), "{output}");
+    assert!(
+        output.contains("server 3 of its cluster has the user too: repeat the command with all"),
+        "{output}"
+    );
 
     let login = format!("loginHSM CO admin {CO_PASSWORD}\n{MIRROR}\n");
     let output =

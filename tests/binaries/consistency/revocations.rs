@@ -107,3 +107,14 @@ fn an_unlisted_member_that_has_the_successor_holds_back_none_of_her_keys() {
     with_one_of_each(&family, "syncKey later 1\nsyncKey later 1").with_code(0);
     assert_eq!(servers_with(&family, "later"), [0, 1, 2]);
 }
+
+#[test]
+fn keys_that_look_equal_differ_if_a_deleted_user_has_one_of_them() {
+    let family = with_successor("crypto456");
+    family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
+
+    let log = family.play("syncHSM all keys -from 0").with_code(4).stderr;
+
+    assert!(log.contains("Key 6: its user bob(CU) is another user of that name"), "{log}");
+    family.play("syncHSM all -from 0\nsyncHSM all keys -from 0").with_code(0);
+}

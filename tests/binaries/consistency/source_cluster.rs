@@ -103,7 +103,7 @@ fn a_member_without_a_login_or_an_entry_is_named_and_never_chosen() {
 
     let without_login = family.play("server 0\nlogoutHSM\nexit\nsyncHSM 2,3 -from 0").with_code(4);
     assert_source(&without_login, 1);
-    assert!(without_login.stderr.contains("server 0, of the cluster"), "{}", without_login.stderr);
+    assert!(without_login.stderr.contains("may be behind server 0"), "{}", without_login.stderr);
     assert!(without_login.stderr.contains("log in, and repeat"), "{}", without_login.stderr);
 
     let configs = [family.config_of(0), family.clusters[1].config()];

@@ -161,7 +161,7 @@ impl From<HsmWithoutCredentials> for Hsm {
         Self {
             identity,
             reboots,
-            users,
+            users: users.into(),
             next_user,
             keys,
             committed: remembered,

@@ -33,6 +33,7 @@ mod outlook;
 mod recent;
 mod record;
 mod records;
+mod shared_names;
 mod stamper;
 
 pub use exchange::{OfferedKey, ReplicationOutcome};

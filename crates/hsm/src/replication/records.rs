@@ -9,11 +9,12 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::{Arc, OnceLock};
 
-use imbl::{OrdMap, OrdSet};
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::recent::{Recent, under};
 use super::record::{DeletedUsers, Record};
+use super::shared_names::SharedNames;
 use crate::hash::sha256_of;
 use crate::{Hsm, Key};
 use protocol::dots::{Dot, Dots};
@@ -31,8 +32,7 @@ pub(crate) struct Records {
     settled: Recent<Tombstone>,
     /// This never shrinks, because a member may return from an old copy of its directory at any time.
     pub(super) deleted_users: DeletedUsers,
-    /// Every name that a share has had. Creating or deleting any other user need not visit the records.
-    shared_names: OrdSet<String>,
+    shared_names: SharedNames,
 }
 
 /// An encoded record. Tombstones are many and rarely read, and take a tenth of the memory in this form.
@@ -66,6 +66,14 @@ impl Records {
 
     pub(super) fn hash_without_tombstones(&self) -> Option<[u8; 32]> {
         sha256_of(&(&self.existing, &self.deleted_users))
+    }
+
+    /// Rebuilds the index, which a snapshot lacks.
+    pub(crate) fn indexed(mut self) -> Self {
+        for (handle, (_, record)) in &self.existing {
+            self.shared_names.add(*handle, record);
+        }
+        self
     }
 
     /// Returns the records of the deleted users alone.
@@ -152,8 +160,7 @@ impl Records {
 
     /// Returns the existing keys whose records know of a share with this user, held or not.
     pub(super) fn knowing(&self, name: &str) -> impl Iterator<Item = (KeyRef, &Record)> {
-        let all = self.shared_names.contains(name).then(|| self.existing()).into_iter().flatten();
-        all.filter(move |(_, record)| record.known_rights().any(|right| right.user() == Some(name)))
+        self.shared_names.handles(name).filter_map(|handle| Some((self.key_under(handle)?, self.of(handle)?)))
     }
 
     /// Returns the dots with which the deletions of the CUs of this name have ended their shares.
@@ -216,17 +223,15 @@ impl Records {
             self.unsettled.insert(key, Tombstone { encoded, has_lost_rights: OnceLock::new() });
             return;
         }
-        for name in record.known_rights().filter_map(Right::user) {
-            if !self.shared_names.contains(name) {
-                self.shared_names.insert(name.to_owned());
-            }
-        }
+        self.shared_names.add(key.handle, &record);
         self.existing.insert(key.handle, (key.identity, Arc::new(record)));
     }
 
     pub(crate) fn forget(&mut self, key: KeyRef) {
         if self.has_key(key) {
-            self.existing.remove(&key.handle);
+            if let Some((_, record)) = self.existing.remove(&key.handle) {
+                self.shared_names.remove(key.handle, &record);
+            }
         } else if self.unsettled.remove(&key).is_none() {
             self.settled.remove(key);
         }
@@ -245,7 +250,9 @@ impl Records {
         let handles: Vec<_> = self.knowing(name).map(|(key, _)| key.handle).collect();
         for handle in &handles {
             if let Some((_, record)) = self.existing.get_mut(handle) {
+                self.shared_names.remove(*handle, record);
                 Arc::make_mut(record).join_deleted(&self.deleted_users);
+                self.shared_names.add(*handle, record);
             }
         }
         handles

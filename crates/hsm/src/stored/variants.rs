@@ -12,8 +12,8 @@ use crate::{Event, Hsm};
 /// If this fails, raise the format's number, unless no release has that number yet. Then enter both new values here.
 #[test]
 fn a_new_variant_has_a_new_format() {
-    assert_eq!((EVENTS, count_variants::<Event>()), (7, 0));
-    assert_eq!((SNAPSHOT, count_variants::<(Hsm, Section)>()), (13, 0));
+    assert_eq!((EVENTS, count_variants::<Event>()), (7, 346));
+    assert_eq!((SNAPSHOT, count_variants::<(Hsm, Section)>()), (13, 285));
 }
 
 /// Returns the number of variants of all enums that a value of a type can contain.

@@ -139,7 +139,7 @@ impl fmt::Display for Rival {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "another certificate on the destination has the same label or ID")?;
         if self.is_deletable {
-            return write!(f, "; the source has removed that one, and syncHSM -delete repeats that");
+            return write!(f, "; the source has removed that one, so add -delete to syncHSM");
         }
         let fingerprint = self.fingerprint.map(|byte| format!("{byte:02X}")).join(":");
         write!(
@@ -208,7 +208,9 @@ impl fmt::Display for Obstacle {
             Self::Member(member, holdout) => {
                 let state = match holdout {
                     Holdout::NotAsked => "could not be asked",
-                    Holdout::NotAddressed => "has the user too: use syncHSM all -delete",
+                    Holdout::NotAddressed => {
+                        "has the user too: repeat the command with all as its destination"
+                    }
                     Holdout::KeepsUser => "keeps the user",
                 };
                 write!(f, "server {member} of its cluster {state}{CAN_LOG_IN}")

@@ -42,8 +42,9 @@ never had, or has only lost, stays. A CO deletes nothing on a server with a quor
 
 Finally the servers are compared again. The exit code is 4 if a server still differs from the source; additional users
 and keys on it count only if -delete had to leave them. After a copy to another cluster, the exit code is also 4 if the
-source is behind a member of its own cluster. In server mode, a missed deletion counts only with -delete. If users are
-copied to all, the exit code is 4 if the configuration lacks a member of a destination's cluster.",
+source is behind a member of its own cluster. In server mode, a missed deletion counts only with -delete. With the
+destination \"all\", a copy of users also exits with 4 if the configuration has no entry for a member of a destination's
+cluster.",
     example: "syncHSM all",
     successor: Successor::NO_MANUAL_COPY,
     permission: Some(Permission::of::<InsertKeys>()),

@@ -39,15 +39,15 @@ pub(in crate::tools::cmu) fn choose_member(
         let remedy =
             match (session.server(*number).is_some_and(Server::is_connected), current_user(session, *number))
             {
-                (false, _) => "it is down; repeat the command when it is back".to_owned(),
-                (true, None) => "nobody is logged in there; log in, and repeat the command".to_owned(),
-                (true, Some(_)) => failure.to_string(),
+                (false, _) => "is down; repeat the command when it is back".to_owned(),
+                (true, None) => "has no login; log in, and repeat the command".to_owned(),
+                (true, Some(_)) => format!("was not compared: {failure}"),
             };
-        note_passed_over(session, &format!("server {number}"), from, &remedy);
+        note_passed_over(session, &format!("server {number}"), &remedy);
     }
     for dial in unlisted {
-        let remedy = "it is not in the configuration; start the console with --all-members";
-        note_passed_over(session, &format_address(&dial.hostname, dial.port), from, remedy);
+        let remedy = "not in the configuration; start the console with --all-members";
+        note_passed_over(session, &format_address(&dial.hostname, dial.port), remedy);
     }
 
     // A member that has missed a deletion is no source, even if the command deletes nothing: it would copy that object.
@@ -59,9 +59,8 @@ pub(in crate::tools::cmu) fn choose_member(
     })
 }
 
-fn note_passed_over(session: &mut Session<'_>, member: &str, from: usize, remedy: &str) {
-    let line =
-        format!("The source may be behind {member}, of the cluster of server {from}, because {remedy}");
+fn note_passed_over(session: &mut Session<'_>, member: &str, remedy: &str) {
+    let line = format!("The source may be behind {member}, which is in its cluster but {remedy}");
     session.tally.note_missed_member(line);
 }
 

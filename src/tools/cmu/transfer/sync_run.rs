@@ -356,6 +356,10 @@ impl<'a, 'b> SyncRun<'a, 'b> {
         self.warn_of_servers_left_behind(results);
         if self.session.tally.missed_members().is_empty() {
             warn_of_unlisted(self.session, "Not synchronized");
+        } else if self.session.console.audience().is_person() {
+            // A script gets these lines in the summary of the failure.
+            let lines = self.session.tally.missed_members().join("\n");
+            self.session.console.warn(&lines);
         }
     }
 

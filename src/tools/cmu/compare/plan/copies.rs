@@ -1,8 +1,9 @@
 //! Plans the copies of the source's users and keys.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Conflict, HeldBack, Name, PlannedKey, PlannedUser, Planner, SkipReason};
+use super::{Conflict, HeldBack, Inventory, Name, PlannedKey, PlannedUser, Planner, SkipReason};
 use crate::tools::advice::{has_newer_credentials, has_same_credentials, stays_locked};
 use protocol::compare::{KeyFingerprint, UserDetails};
 use protocol::direction::{HeldRight, Kept, KeyPlan, Objection, Planned};
@@ -14,9 +15,10 @@ use protocol::user::{MAX_USERS, UserType};
 /// The decision about one object: its copy, `None` if it needs no copy, or the reason why it must not be copied.
 type Decision<T> = Result<Option<T>, SkipReason>;
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
     pub(super) fn plan_users(&mut self) {
         let mut user_count = self.destination.user_count();
+        let users_of_surplus = OnceCell::new();
         for (name, user) in &self.source.users {
             let Some(details) = &user.details else { continue };
             let copy = |on_conflict, terms| PlannedUser {
@@ -26,7 +28,7 @@ impl Planner<'_> {
                 terms,
                 is_successor: false,
             };
-            match self.user_action(name, details) {
+            match self.user_action(name, details, &users_of_surplus) {
                 // With a quorum for user management, even this copy would need approvals.
                 Ok(None) if self.evidence.has_user_quorum(self.route.destination) => {}
                 Ok(None) => {
@@ -46,7 +48,13 @@ impl Planner<'_> {
         }
     }
 
-    fn user_action(&self, name: &Name, details: &UserDetails) -> Decision<(OnConflict, Planned)> {
+    /// `users_of_surplus` caches [`users_of_surplus_keys`](Self::users_of_surplus_keys), which most plans do not need.
+    fn user_action(
+        &self,
+        name: &Name,
+        details: &UserDetails,
+        users_of_surplus: &OnceCell<BTreeSet<&'a Name>>,
+    ) -> Decision<(OnConflict, Planned)> {
         let present = self.destination.details(name);
         if present.is_some_and(|present| stays_locked(details, present)) {
             return Err(SkipReason::Conflict(Conflict::Locked));
@@ -79,7 +87,7 @@ impl Planner<'_> {
         {
             return Err(outdated());
         }
-        if is_successor && self.uses_surplus_key(name) {
+        if is_successor && users_of_surplus.get_or_init(|| self.users_of_surplus_keys()).contains(name) {
             return Err(SkipReason::Conflict(Conflict::NamesakeHasKeys));
         }
         if self.is_registered_key_taken(name, details) {
@@ -93,17 +101,18 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns whether a user of the destination owns or shares a key that the source lacks, and that the plan leaves.
-    fn uses_surplus_key(&self, name: &Name) -> bool {
-        let Self { source, destination, .. } = self;
+    /// Returns the users of the destination who own or share a key that the source lacks, and that the plan leaves.
+    fn users_of_surplus_keys(&self) -> BTreeSet<&'a Name> {
+        let Self { source, destination, .. } = *self;
         let deleted = &self.draft.deleted_keys;
         let is_surplus = |key: &&KeyFingerprint| {
             source.keys.get(key.handle).is_none_or(|original| original.value != key.value)
                 && deleted.binary_search_by_key(&key.handle, |deletion| deletion.key.handle).is_err()
         };
-        let mut surplus = destination.keys.iter().filter(is_surplus);
+        let surplus = destination.keys.iter().filter(is_surplus);
         surplus
-            .any(|key| destination.owner(key) == Some(name) || destination.shared_with(key).contains(&name))
+            .flat_map(|key| destination.owner(key).into_iter().chain(destination.shared_with(key)))
+            .collect()
     }
 
     /// Returns the names that will mean another person on the destination than on the source.
@@ -150,6 +159,7 @@ impl Planner<'_> {
         for key in
             source.keys.iter().filter(|key| source.owner(key).is_some_and(|it| selection.has_keys_of(it)))
         {
+            self.name_namesake_with_key(key, present.get(&key.handle).copied());
             match self.key_action(key, present.get(&key.handle).copied(), &available_users) {
                 Ok(None) => {}
                 Ok(Some(PlannedKey { on_conflict: OnConflict::Compare, .. })) if key_count >= MAX_KEYS => {
@@ -162,6 +172,23 @@ impl Planner<'_> {
                 }
                 Err(reason) => self.skip_key(key.handle, reason),
             }
+        }
+    }
+
+    /// Names a key that a user has on both servers, but who is another person on the destination. The two keys may look
+    /// equal, yet the wrong person can use one of them.
+    fn name_namesake_with_key(&mut self, key: &KeyFingerprint, present: Option<&KeyFingerprint>) {
+        let Self { source, destination, .. } = *self;
+        let Some(present) = present.filter(|present| present.value == key.value) else { return };
+        let has_key = |inventory: &Inventory, key: &KeyFingerprint, name: &Name| {
+            let user = inventory.users.get(name);
+            user.is_some_and(|user| user.id == key.owner || key.shared_with.contains(&user.id))
+        };
+        let mut namesakes = self.draft.remainder.namesakes.iter();
+        if let Some(name) =
+            namesakes.find(|name| has_key(source, key, name) && has_key(destination, present, name))
+        {
+            self.skip_key(key.handle, SkipReason::Conflict(Conflict::UserIsNamesake(name.clone())));
         }
     }
 
