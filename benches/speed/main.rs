@@ -13,6 +13,7 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
+mod application;
 mod certificate;
 mod distant;
 mod drift;
@@ -23,6 +24,7 @@ mod full;
 mod growth;
 mod hsms;
 mod jce;
+mod library;
 mod listing;
 mod memory;
 mod mirror;
@@ -80,7 +82,7 @@ fn main() {
     if let [first, rest @ ..] = arguments.as_slice()
         && first == program::PROGRAM
     {
-        return program::serve(rest);
+        return application::serve(rest);
     }
     let is_chosen = |name: &str| arguments.is_empty() || arguments.iter().any(|word| word == name);
     let chosen = COMPARISONS.iter().filter(|(name, _)| is_chosen(name));

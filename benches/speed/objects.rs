@@ -7,7 +7,8 @@ use protocol::key::Template;
 use tokio::runtime::Runtime;
 
 use super::hsms::{Hsms, add_keys};
-use super::program::{Library, Program, Work};
+use super::library::{Library, Work};
+use super::program::Program;
 use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 

@@ -8,7 +8,8 @@ use cryptoki::object::{Attribute, KeyType, ObjectClass};
 use cryptoki::session::Session;
 
 use super::hsms::Hsms;
-use super::program::{Library, Program, Work};
+use super::library::{Library, Work};
+use super::program::Program;
 use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 

@@ -7,8 +7,9 @@ use cryptoki::mechanism::Mechanism;
 use cryptoki::mechanism::aead::GcmParams;
 use cryptoki::object::{Attribute, KeyType, ObjectClass};
 
+use super::library::{Library, Work};
 use super::process::run;
-use super::program::{Library, Program, Work};
+use super::program::Program;
 use super::rounds::{Comparison, Row, time_each};
 use super::soft_hsm::{PEER, REQUIRED, SoftHsm};
 use super::subject;

@@ -35,8 +35,14 @@ pub enum Storage {
     /// A directory that outlives the program. Several programs can use the cluster at once.
     Kept(PathBuf),
     /// A temporary directory, through which child processes can use the cluster. The HSMs replicate keys, and count the
-    /// requests that AWS would reject in this counter.
-    ForPrograms(Arc<Violations>),
+    /// requests that AWS would reject.
+    ForPrograms {
+        /// The counter of those requests.
+        violations: Arc<Violations>,
+        /// If this is given, the HSMs and then those of the clone listen on the addresses that follow it. For example,
+        /// with 10.0.2.8 the first HSM is at 10.0.2.9.
+        net: Option<Ipv4Addr>,
+    },
 }
 
 impl ClusterPlan {
@@ -70,14 +76,12 @@ impl Clusters {
     }
 
     /// Starts or joins the HSMs of a plan, without preparing them.
-    pub(crate) fn start(
-        ClusterPlan { nodes, kind, storage }: ClusterPlan,
-        net: Option<Ipv4Addr>,
-    ) -> Result<Self, ClustersError> {
+    pub(crate) fn start(ClusterPlan { nodes, kind, storage }: ClusterPlan) -> Result<Self, ClustersError> {
+        let net = if let Storage::ForPrograms { net, .. } = storage { net } else { None };
         raise_file_limit(&storage);
         let (temporary, directory) = match &storage {
             Storage::Kept(directory) => (None, directory.clone()),
-            Storage::None | Storage::ForPrograms(_) => {
+            Storage::None | Storage::ForPrograms { .. } => {
                 let temporary = temporary_directory()?;
                 let directory = temporary.path().join("cluster");
                 (Some(temporary), directory)
@@ -106,7 +110,7 @@ impl Clusters {
                 clusters.template = Some(dev.backup()?).into();
             }
             Storage::Kept(_) => clusters.directory = Some(directory),
-            Storage::ForPrograms(violations) => {
+            Storage::ForPrograms { violations, .. } => {
                 dev.serve_programs(&violations);
                 dev.announce(&directory)?;
                 clusters.violations = Some(violations);
@@ -147,7 +151,7 @@ pub(super) fn are_of_exec(dials: &[Dial]) -> bool {
 fn raise_file_limit(storage: &Storage) {
     const LINUX_DEFAULT: u64 = 1024;
 
-    if !matches!(storage, Storage::ForPrograms(_)) {
+    if !matches!(storage, Storage::ForPrograms { .. }) {
         return hsmd::process::allow_all_files();
     }
     // A child process inherits the limit, and may use `select`, which fails for a descriptor above Linux's default.

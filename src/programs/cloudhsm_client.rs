@@ -85,7 +85,7 @@ enum ClientError {
 pub fn main() -> ExitCode {
     let arguments =
         Arguments::try_parse().unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &with_correct_tip(usage)));
-    ui::start_log();
+    ui::start_log_without_prompts();
     let result = match arguments.generate {
         Some(artifact) => print_artifact(Arguments::command(), artifact, ManualSection::Daemons, &[])
             .map_err(ClientError::System),

@@ -108,7 +108,7 @@ const PROGRAM: &str = "configure";
 /// Runs the program.
 pub fn main() -> ExitCode {
     let arguments = Arguments::try_parse().unwrap_or_else(|usage| ui::exit_with_usage(PROGRAM, &usage));
-    ui::start_log();
+    ui::start_log_without_prompts();
     ui::warn(PROGRAM, arguments.ignored_option_warning().as_slice());
     let result = match (arguments.generate, arguments.template, arguments.update()) {
         (Some(artifact), _, _) => {

@@ -268,7 +268,7 @@ pub fn main(component: Component) -> ExitCode {
     let matches =
         command(tool).try_get_matches().unwrap_or_else(|usage| ui::exit_with_usage(tool.name, &usage));
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
-    ui::start_log();
+    ui::start_log_without_prompts();
     ui::warn(tool.name, &ignored_option_warnings(&matches));
     let result = match arguments.generate {
         Some(artifact) => print_artifact(command(tool), artifact, ManualSection::Commands, &[])

@@ -9,9 +9,9 @@ use crate::tools::{Bearing, Restriction, Restrictions, Step};
 use crate::ui::{InputStatus, Place};
 
 /// Why `check` and `record` refuse a change on a lasting cluster, and the ways on.
-pub(crate) const ONLY_READS: &str = "check and record only read a lasting cluster; pass --rehearse to run the file on a \
-    copy, or --disposable if the cluster has nothing to lose; if the change is meant, put its commands in a file, and \
-    run that with `cloudhsm_mgmt_util CONFIG -f FILE`, after a `#! tool` line if they are another tool's";
+pub(crate) const ONLY_READS: &str = "check and record only read a lasting cluster. To run the file on a copy, pass --rehearse. \
+    If the cluster has nothing to lose, pass --disposable. If the change is meant, put its commands in a file, and run \
+    `cloudhsm_mgmt_util CONFIG -f FILE`. Another tool's commands need a `#! tool` line there";
 
 const OPEN_COMMAND: &str =
     "not run, because the command above has not succeeded yet; --on-error continue overrides that";

@@ -3,7 +3,6 @@
 //! A [`ClusterPlan`] describes the HSMs to start. A [`Preparation`] adds users and keys, a clone, and faults. The
 //! result is a [`Runner`], which runs *directives*: lines of a script that begin with `#!`, such as `#! cluster 2`.
 
-use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -87,13 +86,10 @@ impl Runner {
     ///
     /// If one of these steps fails.
     pub fn start(plan: ClusterPlan, preparation: &Preparation) -> Result<Self, RunnerError> {
-        Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation, None)
+        Self::start_with(plan, preparation.read_setup()?.as_ref(), preparation)
     }
 
     /// Starts a cluster as [`start`](Self::start) does, with a setup that has already been read.
-    ///
-    /// If `net` is given, the HSMs of a temporary cluster and then those of its clone listen on the addresses that
-    /// follow `net`. For example, with 10.0.2.8 the first HSM is at 10.0.2.9.
     ///
     /// # Errors
     ///
@@ -102,14 +98,13 @@ impl Runner {
         plan: ClusterPlan,
         setup: Option<&Setup>,
         preparation: &Preparation,
-        net: Option<Ipv4Addr>,
     ) -> Result<Self, RunnerError> {
         let plan = match setup {
             Some(setup) if plan.nodes.is_none() => plan.as_stated_in(setup.text()),
             Some(_) | None => plan,
         };
         let is_kept = matches!(plan.storage, Storage::Kept(_));
-        let runner = Self::run(plan, net)?;
+        let runner = Self::run(plan)?;
         // The set-up changes the cluster, so it does not run if a fault is going to be refused.
         for fault in &preparation.faults {
             runner.refuse_lasting_loss(fault).map_err(|error| error.at(format!("--fault {fault}")))?;
@@ -142,12 +137,12 @@ impl Runner {
     }
 
     /// Starts or joins the HSMs of a plan, without preparing them.
-    fn run(plan: ClusterPlan, net: Option<Ipv4Addr>) -> Result<Self, RunnerError> {
+    fn run(plan: ClusterPlan) -> Result<Self, RunnerError> {
         let origins = match plan.storage {
             Storage::None => Origins::new(NextRun::NewCluster),
-            Storage::Kept(_) | Storage::ForPrograms(_) => Origins::default(),
+            Storage::Kept(_) | Storage::ForPrograms { .. } => Origins::default(),
         };
-        let mut runner = Self::new(Clusters::start(plan, net)?, origins);
+        let mut runner = Self::new(Clusters::start(plan)?, origins);
         runner.environment.sets_e2e = runner.clusters.dev.as_ref().is_some_and(|dev| dev.config.sets_e2e());
         // Only a cluster for child processes replicates. `--dev-dir` may have joined such a cluster.
         runner.environment.is_replication_off = runner.clusters.kind.lifetime != Lifetime::Exec;

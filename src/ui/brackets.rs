@@ -20,11 +20,11 @@ pub(super) struct PasteFilter {
     /// The last bytes, while they may be the beginning of a mark.
     partial: Vec<u8>,
     /// Set between the start mark and the end mark of a paste.
-    pub(super) is_open: bool,
+    is_open: bool,
     /// Set once any paste has started.
-    pub(super) has_opened: bool,
+    has_opened: bool,
     /// The number of bytes that have been passed on since the last pasted byte.
-    pub(super) unmarked: usize,
+    unmarked: usize,
 }
 
 impl PasteFilter {
@@ -48,6 +48,30 @@ impl PasteFilter {
                 self.partial.clear();
             }
         }
+    }
+
+    /// Returns whether the end of a marked paste is still to be read.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_open
+    }
+
+    /// Stops expecting the end of a marked paste.
+    pub(super) fn close(&mut self) {
+        self.is_open = false;
+    }
+
+    pub(super) fn has_opened(&self) -> bool {
+        self.has_opened
+    }
+
+    /// Returns how many bytes have been passed on since the last marked paste.
+    pub(super) fn unmarked(&self) -> usize {
+        self.unmarked
+    }
+
+    /// Counts no more than the last `count` bytes as passed on since the last marked paste.
+    pub(super) fn limit_unmarked(&mut self, count: usize) {
+        self.unmarked = self.unmarked.min(count);
     }
 
     /// Returns whether the input so far ends with the beginning of a mark.

@@ -8,6 +8,7 @@ use std::env;
 use std::fmt::Display;
 use std::io::{self, IsTerminal, Write};
 use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
@@ -21,6 +22,15 @@ use files::config::Log;
 thread_local! {
     /// The lines that [`report`] collects instead of printing them.
     static CAPTURED: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Whether the program may prompt for anything. Only then may an expect script be waiting for a trigger word.
+static MAY_PROMPT: AtomicBool = AtomicBool::new(true);
+
+/// Like [`start_log`], for a program that never prompts. Its warnings then have paths such as `password-vault` unchanged.
+pub(crate) fn start_log_without_prompts() {
+    MAY_PROMPT.store(false, Ordering::Relaxed);
+    start_log();
 }
 
 /// Starts logging to standard error, filtered by `RUST_LOG`.
@@ -125,6 +135,9 @@ pub(super) fn report_advice(line: &str) {
 /// Advice may quote the command that logs in to a new HSM, whose password is the word `password`. That command stays
 /// intact, unless standard error is a terminal, which an expect script may be reading.
 pub(super) fn split_triggers_for_stderr(line: &str, words: &[&str]) -> String {
+    if !MAY_PROMPT.load(Ordering::Relaxed) {
+        return line.to_owned();
+    }
     const FIRST_LOGIN: &str = "loginHSM PRECO admin password";
     if io::stderr().is_terminal() {
         return split_trigger_words(line, words);

@@ -41,8 +41,8 @@ pub(crate) mod waiting;
 pub use complete::Completion;
 pub(crate) use complete::{Candidate, Complete};
 pub(crate) use diagnostics::{
-    capture_reports, exit, log_filter, report, start_log, start_log_as, warn, with_secret_for_password,
-    without_capture, without_log,
+    capture_reports, exit, log_filter, report, start_log, start_log_as, start_log_without_prompts, warn,
+    with_secret_for_password, without_capture, without_log,
 };
 pub(crate) use fold::{fold, rows};
 pub(crate) use input::{Below, DirectiveLine, DirectiveSupport, SessionRules, StandardInput};

@@ -108,6 +108,14 @@ pub(crate) struct Screen {
 }
 
 impl Audience {
+    /// Wraps sentences at words for a screen, which would break them anywhere. Other readers get the lines as they are.
+    pub(crate) fn folded(self, text: String) -> String {
+        match self.screen {
+            Some(screen) => super::fold::fold(&text, screen.columns, 2),
+            None => text,
+        }
+    }
+
     pub(crate) fn is_person(self) -> bool {
         self.reader == Reader::Person
     }

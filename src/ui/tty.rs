@@ -123,23 +123,22 @@ impl Tty {
 
     /// Returns whether the end of a marked paste is still to be read.
     pub(super) fn is_in_paste(&self) -> bool {
-        self.filter().is_open
+        self.filter().is_open()
     }
 
     /// Returns whether the terminal has marked any paste.
     pub(super) fn has_marked_a_paste(&self) -> bool {
-        self.filter().has_opened
+        self.filter().has_opened()
     }
 
     /// Returns how many bytes have been read since the last marked paste.
     pub(super) fn unmarked_bytes(&self) -> usize {
-        self.filter().unmarked
+        self.filter().unmarked()
     }
 
     /// Counts no more than the last `count` bytes as read since the last marked paste.
     pub(super) fn limit_unmarked_bytes(&self, count: usize) {
-        let mut filter = self.filter();
-        filter.unmarked = filter.unmarked.min(count);
+        self.filter().limit_unmarked(count);
     }
 
     pub(super) fn phase(&self) -> TtyPhase {
@@ -214,7 +213,7 @@ impl Tty {
 
     /// Stops expecting the end of a marked paste.
     pub(super) fn end_paste(&self) {
-        self.filter().is_open = false;
+        self.filter().close();
     }
 
     /// Returns whether [`interrupt`](Self::interrupt) has been called, and resets the flag.

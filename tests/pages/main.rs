@@ -37,6 +37,11 @@ const NOT_RUN: &[(&str, &str)] = &[
     ("cargo build", "cargo has built the programs under test"),
     ("export PATH=\"$PWD/target/debug:$PATH\"", "the programs under test are in the path already"),
     ("export PATH=\"/opt/cloudhsm/bin:$PATH\"", "the programs under test are in the path already"),
+    ("sudo install -d -o \"$(id -u)\" /opt/cloudhsm /opt/cloudhsm/etc", "changes the machine"),
+    (
+        "tar -xzf cloudhsm-mgmt-util-*-linux-x86_64.tar.gz -C /opt/cloudhsm --strip-components 1",
+        "packaging/try unpacks it",
+    ),
     ("cargo smoke", "runs other tests; .ci/bare runs it"),
     ("tests/run", "runs this test"),
     (".ci/run", "runs this test"),

@@ -107,8 +107,8 @@ fn a_missing_type_is_not_taken_for_a_missing_password() {
     let cluster = Cluster::populated(2);
     let mut session = start(&cluster);
     for command in ["createUser", "loginHSM", "changePswd"] {
-        let text = enter(&mut session, &format!("{command} alice {PASSWORD}"), "The user type is missing");
-        assert!(text.contains(&format!("{command} failed: user-type is missing")), "{text}");
+        let text = enter(&mut session, &format!("{command} alice {PASSWORD}"), "The user type comes before");
+        assert!(text.contains(&format!("{command} failed: the first argument is not a user type")), "{text}");
     }
 }
 

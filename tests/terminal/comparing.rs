@@ -56,3 +56,19 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
     session.send("compareHSM full\r");
     session.wait_for("somebody_with_a_name_0(CU)");
 }
+
+#[test]
+fn what_a_plan_leaves_is_wrapped_at_words() {
+    let mut session = crate::interactive::person(&testutils::terminal::console(), &[]);
+    for line in ["#! setup createUser CU leaver password1", "loginHSM CO admin password1", "server 0"] {
+        session.type_by_hand(line);
+    }
+    for line in ["deleteUser CU leaver", "exit", "compareHSM 0"] {
+        session.type_by_hand(line);
+    }
+
+    let text = session.wait_for("To repeat the deletion");
+
+    let left = text.lines().find(|line| line.starts_with("Left on server 1")).unwrap();
+    assert!(left.trim_end().ends_with("repeats"), "{text}");
+}

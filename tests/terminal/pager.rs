@@ -104,3 +104,13 @@ fn the_signals_of_the_keyboard_are_left_to_the_pager_whoever_has_sent_them() {
     session.send("listUsers\r");
     session.wait_for("app_user");
 }
+
+#[test]
+fn a_typing_error_in_the_key_tool_opens_no_pager_and_gets_a_suggestion() {
+    let mut session = person(&console(), &[("PAGER", WAITING_PAGER)]);
+    session.send("#! tool key_mgmt_util\r");
+    session.wait_for("Command:  ");
+    session.send("fnidKey\r");
+    session.wait_for("Did you mean findKey?");
+    assert!(!session.everything().contains("paged"), "{}", session.screen());
+}

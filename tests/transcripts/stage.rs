@@ -54,7 +54,7 @@ impl Stage {
         let plan = ClusterPlan { storage, ..ClusterPlan::default() }.as_stated_in(transcript);
         // The list of servers is fixed from the start, so a clone that it includes must exist by then.
         let setup = transcript.split_once("#! with a foreign HSM").map(|(above, _)| Setup::of(above));
-        let cluster = Runner::start_with(plan, setup.as_ref(), &Preparation::default(), None).unwrap();
+        let cluster = Runner::start_with(plan, setup.as_ref(), &Preparation::default()).unwrap();
         let foreign = setup.map(|_| Servers::start(1));
         let dials_at = |site| cluster.dials(Tool::Cmu, Some(site)).unwrap_or_default();
         let mut dials = dials_at(Site::Original);

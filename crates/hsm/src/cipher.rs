@@ -14,6 +14,13 @@ use protocol::key::{KeyClass, KeyHandle, KeyType, Signature};
 use protocol::wrap::{SealedBytes, WrappedBytes};
 use protocol::{Refusal, SecretBytes};
 
+/// What a key is used for. Wrapping is a kind of encrypting, and unwrapping of decrypting.
+#[derive(Clone, Copy)]
+pub(super) enum Direction {
+    Encrypting,
+    Decrypting,
+}
+
 impl Decide for Encrypt {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
         check_length(self.data.expose())?;
@@ -73,7 +80,7 @@ impl Decide for VerifyCode {
 
 impl Context<'_> {
     fn encrypt(&self, Encrypt { key: handle, mechanism, data }: &Encrypt) -> RuleResult<WrappedBytes> {
-        let key = self.cipher_key(*handle, mechanism.key_type(), KeyClass::Public)?;
+        let key = self.cipher_key(*handle, mechanism.key_type(), Direction::Encrypting)?;
         let protects_keys = self.hsm.keys.protects_keys(key);
         if !key.attributes.encrypt || (protects_keys && mechanism.reveals_blocks()) {
             return Err(Refusal::KeyUnfit.into());
@@ -93,7 +100,7 @@ impl Context<'_> {
     }
 
     fn decrypt(&self, decrypt: &Decrypt) -> RuleResult<SealedBytes> {
-        let key = self.cipher_key(decrypt.key, decrypt.mechanism.key_type(), KeyClass::Private)?;
+        let key = self.cipher_key(decrypt.key, decrypt.mechanism.key_type(), Direction::Decrypting)?;
         if self.hsm.keys.protects_keys(key) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -105,16 +112,20 @@ impl Context<'_> {
         Ok(Accepted::read(self.computed(computation, ComputationOutput::sealed)?.clone()))
     }
 
-    /// Returns a key that the caller may use and that has a mechanism's key type. An RSA key must be of class
-    /// `rsa_class`, and any other key must be a secret key.
+    /// Returns a key that the caller may use and that has a mechanism's key type. It must be a secret key, or the
+    /// key of an RSA pair that works in this direction.
     pub(super) fn cipher_key(
         &self,
         handle: KeyHandle,
         key_type: KeyType,
-        rsa_class: KeyClass,
+        direction: Direction,
     ) -> Result<&Key, Refusal> {
         let key = self.usable_key(handle)?;
-        let class = if key_type == KeyType::Rsa { rsa_class } else { KeyClass::Secret };
+        let class = match (key_type, direction) {
+            (KeyType::Rsa, Direction::Encrypting) => KeyClass::Public,
+            (KeyType::Rsa, Direction::Decrypting) => KeyClass::Private,
+            _ => KeyClass::Secret,
+        };
         let fits = (key.attributes.class, key.attributes.key_type) == (class, key_type);
         if fits { Ok(key) } else { Err(Refusal::KeyUnfit) }
     }

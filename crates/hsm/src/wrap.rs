@@ -12,6 +12,7 @@
 
 use std::slice;
 
+use super::cipher::Direction;
 use super::key_mark::TEMPORARY;
 use super::{
     Accepted, Computation, ComputationOutput, Context, Decide, Event, Key, NewKey, RuleError, RuleResult,
@@ -35,7 +36,7 @@ impl Decide for WrapKey {
             return Err(Refusal::KeyNotExtractable.into());
         }
 
-        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Public)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, Direction::Encrypting)?;
         if !wrapping.attributes.wrap {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -85,7 +86,7 @@ impl Decide for UnwrapByTemplate {
 impl Context<'_> {
     /// Unwraps a key for the caller, if the unwrapping key's template allows it.
     fn unwrap(&self, operation: &UnwrapKey) -> RuleResult<KeyHandle> {
-        let wrapping = self.wrapping_key(operation.wrapping, &operation.mechanism, KeyClass::Private)?;
+        let wrapping = self.wrapping_key(operation.wrapping, &operation.mechanism, Direction::Decrypting)?;
         if !wrapping.attributes.unwrap {
             return Err(Refusal::KeyUnfit.into());
         }
@@ -162,7 +163,7 @@ fn unwrap_computation(operation: &UnwrapKey, wrapping: &Key) -> Computation {
 // therefore need a key that may encrypt or decrypt.
 impl Decide for WrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<WrappedBytes> {
-        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Public)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, Direction::Encrypting)?;
         if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -181,7 +182,7 @@ fn wrap_host(wrap: &WrapHost, context: &Context<'_>) -> RuleResult<WrappedBytes>
     if !(1..MAX_HOST_DATA).contains(&wrap.data.expose().len()) {
         return Err(Refusal::InvalidInput.into());
     }
-    let wrapping = context.wrapping_key(wrap.wrapping, &wrap.mechanism, KeyClass::Public)?;
+    let wrapping = context.wrapping_key(wrap.wrapping, &wrap.mechanism, Direction::Encrypting)?;
     if !wrapping.attributes.encrypt {
         return Err(Refusal::KeyUnfit.into());
     }
@@ -193,7 +194,7 @@ fn wrap_host(wrap: &WrapHost, context: &Context<'_>) -> RuleResult<WrappedBytes>
 
 impl Decide for UnwrapHost {
     fn decide(&self, context: &Context<'_>) -> RuleResult<SealedBytes> {
-        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, KeyClass::Private)?;
+        let wrapping = context.wrapping_key(self.wrapping, &self.mechanism, Direction::Decrypting)?;
         if context.hsm.keys.protects_keys(wrapping) {
             return Err(Refusal::TrustedKeyDecrypts.into());
         }
@@ -208,15 +209,14 @@ impl Decide for UnwrapHost {
 }
 
 impl Context<'_> {
-    /// Returns a key that the caller may use and that matches the mechanism. An RSA key must be of class `rsa_class`,
-    /// because the public key of a pair wraps, and the private key unwraps.
+    /// Returns a key that the caller may use and that matches the mechanism and the direction.
     fn wrapping_key(
         &self,
         handle: KeyHandle,
         mechanism: &WrapMechanism,
-        rsa_class: KeyClass,
+        direction: Direction,
     ) -> Result<&Key, Refusal> {
-        let key = self.cipher_key(handle, mechanism.key_type(), rsa_class)?;
+        let key = self.cipher_key(handle, mechanism.key_type(), direction)?;
         // Unwrapping with PKCS #1 v1.5 tells the caller whether the padding was valid, which is enough to recover a
         // plaintext (Bleichenbacher's attack). A guarded key therefore cannot use that mechanism.
         if *mechanism == WrapMechanism::RsaPkcs && self.hsm.keys.is_guarded(key) {

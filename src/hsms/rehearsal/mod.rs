@@ -133,12 +133,6 @@ impl Rehearsal {
                      #! server {number} is back. The tools also take --fault 'server {number} is back'."
                 ));
             }
-            if matches!(copy.original, OriginalState::RunningEarlierRelease) {
-                ui::report(&format!(
-                    "warning: the hsmd of server {number} is of an earlier release, and does not tell who is logged \
-                     in. The real run fails if it deletes such a user, or changes that user's password."
-                ));
-            }
         }
         for fault in faults {
             self.inject(fault, &self.copies)?;
@@ -285,7 +279,7 @@ fn start_copy(
     let state = OriginalState::of(original)?;
     let logins = match &state {
         OriginalState::Running(activity) => activity.logins.as_slice(),
-        OriginalState::Stopped | OriginalState::RunningEarlierRelease => &[],
+        OriginalState::Stopped => &[],
     };
     let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let running = runtime.block_on(RunningHsm::start_copy(&copy, any_port, logins));

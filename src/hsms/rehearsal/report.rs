@@ -45,9 +45,18 @@ impl Report {
 
     /// Returns the report for standard error.
     pub(crate) fn text(&self) -> String {
+        self.text_about("The real run")
+    }
+
+    /// Returns the report after `check` or `record`. They have no real run, because they only read a lasting cluster.
+    pub(crate) fn text_of_files(&self) -> String {
+        self.text_about("On the real HSMs, these commands")
+    }
+
+    fn text_about(&self, subject: &str) -> String {
         let mut lines = vec![match self.changes.len() {
             0 => format!("{REHEARSAL_END} No user and no key would change."),
-            count => format!("{REHEARSAL_END} The real run would make {}:", counted(count, "change")),
+            count => format!("{REHEARSAL_END} {subject} would make {}:", counted(count, "change")),
         }];
         let changes = Vec::from_iter(&self.changes);
         for alike in changes.chunk_by(|(one, _), (next, _)| kind(one) == kind(next)) {

@@ -72,7 +72,7 @@ pub(super) struct RehearsalEnd(Option<Rehearsal>);
 impl Drop for RehearsalEnd {
     fn drop(&mut self) {
         if let Some(rehearsal) = &self.0 {
-            ui::report(&rehearsal.report().text());
+            ui::report(&rehearsal.report().text_of_files());
         }
     }
 }
@@ -217,7 +217,7 @@ impl Hsms {
                 Source::Development(plan, setup) => {
                     let plan = plan.clone().as_stated_in(&file.saved.text);
                     plan.nodes.ok_or(FindingKind::NoCluster)?;
-                    Runner::start_with(plan, setup.as_ref(), &Preparation::default(), None)
+                    Runner::start_with(plan, setup.as_ref(), &Preparation::default())
                         .map_err(Finding::unusable)?
                 }
             };

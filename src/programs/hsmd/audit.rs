@@ -8,7 +8,7 @@ use clap::Subcommand;
 use hsm::audit::{AuditHead, AuditRecord, Senders};
 use hsmd::auditing::log::{self, Log};
 use hsmd::auditing::segment::Segment;
-use hsmd::auditing::selection::{Selection, parse_time};
+use hsmd::auditing::selection::{Selection, is_future, parse_time};
 use hsmd::auditing::timeline::{Detail, Entry, Timeline};
 use hsmd::auditing::{brief, line};
 use hsmd::storage::directory::is_cluster_directory;
@@ -83,8 +83,10 @@ fn parse_handle(text: &str) -> Result<KeyHandle, &'static str> {
 pub(super) fn print_log(
     PrintArguments { dir, json, brief, all, user, key, since, until }: PrintArguments,
 ) -> Result<(), HsmdError> {
-    if since.zip(until).is_some_and(|(since, until)| until <= since) {
-        return Err(HsmdError::EmptyPeriod);
+    match (since, until) {
+        (Some(since), Some(until)) if until <= since => return Err(HsmdError::EmptyPeriod),
+        (Some(since), None) if is_future(since) => return Err(HsmdError::FuturePeriod),
+        _ => {}
     }
 
     let dir = dir.unwrap_or_default();

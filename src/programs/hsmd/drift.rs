@@ -5,7 +5,6 @@
 //! application's password, or accept that of a deleted user.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use files::config::Config;
@@ -13,7 +12,7 @@ use files::shell_argument;
 use hsm::{Accounts, Standing, UserDrift};
 use hsmd::provisioning::member_list::{ListedMember, list_members};
 use hsmd::provisioning::source::named;
-use hsmd::serving::control::{ControlRequest, ailment, request};
+use hsmd::serving::control::{ControlRequest, ailment, request, speaks_other_protocol};
 use hsmd::serving::health::Ailment;
 use hsmd::storage::directory::present_hsm_directories;
 use protocol::direction::Account;
@@ -68,17 +67,13 @@ pub(super) fn cluster_of(dir: &Path) -> PathBuf {
 /// Asks all members at once, because it takes seconds to find out that one hangs.
 pub(super) fn probe(members: &[ListedMember]) -> Vec<Probe> {
     in_parallel(members, |member| {
-        let ailment = ailment(&member.directory);
+        let directory = &member.directory;
+        let ailment =
+            ailment(directory).or_else(|| speaks_other_protocol(directory).then_some(Ailment::OtherRelease));
         if ailment.is_some() || member.settings.is_err() {
             return Probe { ailment, users_hash: None };
         }
-        match request(&member.directory, &ControlRequest::UsersHash) {
-            // A daemon of release 2.0.0 calls itself healthy, but does not know this request, and refuses our clients.
-            Err(error) if error.kind() == ErrorKind::InvalidData => {
-                Probe { ailment: Some(Ailment::OtherRelease), users_hash: None }
-            }
-            response => Probe { ailment: None, users_hash: response.ok().flatten() },
-        }
+        Probe { ailment: None, users_hash: request(directory, &ControlRequest::UsersHash).ok().flatten() }
     })
 }
 

@@ -41,6 +41,10 @@ pub(super) enum HsmdError {
 For a whole day, give --until the next day, as in --since 2027-01-05 --until 2027-01-06"
     )]
     EmptyPeriod,
+    #[error(
+        "--since is in the future, so no record can match\nIf an HSM's clock is ahead, give --until, too"
+    )]
+    FuturePeriod,
     #[error("{0}\nIf the backup's key is elsewhere, name it with --key-file")]
     NoBackupKey(ReadError),
     #[error("{path}: this backup {consequence}: {1}", path = .0.display(), consequence = .1.consequence())]
@@ -93,6 +97,8 @@ Until then, back up those members too, each by its own directory"
     NotRunning(Vec<String>),
     #[error("not healthy: {}", .0.join(", "))]
     Unhealthy(Vec<String>),
+    #[error("{}: it runs in an hsmd of another release, and needs a restart; stop it with `hsmd stop` first", .0.display())]
+    NeedsRestart(PathBuf),
     #[error("not started: {}", .0.join(", "))]
     NotStarted(Vec<String>),
     #[error(
@@ -185,7 +191,7 @@ Until then, back up those members too, each by its own directory"
 impl HsmdError {
     pub(super) fn exit_code(&self) -> u8 {
         match self {
-            Self::EmptyPeriod => 2,
+            Self::EmptyPeriod | Self::FuturePeriod => 2,
             Self::Unhealthy(_) => 3,
             _ => 1,
         }

@@ -82,9 +82,12 @@ pub(super) fn exec(
 
     // The HSMs count here the requests that AWS CloudHSM would have rejected.
     let violations = Arc::default();
-    let plan =
-        ClusterPlan { nodes: Some(nodes), kind, storage: Storage::ForPrograms(Arc::clone(&violations)) };
-    let runner = Runner::start_with(plan, setup.as_ref(), &preparation, net)?;
+    let plan = ClusterPlan {
+        nodes: Some(nodes),
+        kind,
+        storage: Storage::ForPrograms { violations: Arc::clone(&violations), net },
+    };
+    let runner = Runner::start_with(plan, setup.as_ref(), &preparation)?;
     warn_if_exposed(&runner);
 
     let mut child = Command::new(program);

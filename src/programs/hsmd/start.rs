@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use files::shell_argument;
 use hsmd::provisioning::member_list::{ListedMember, MemberDefect, list_members};
+use hsmd::serving::control::speaks_other_protocol;
 use hsmd::serving::daemon::DaemonInfo;
 use rustix::process::geteuid;
 
@@ -99,6 +100,9 @@ fn start(member: ListedMember, format: LogFormat) -> Result<Outcome, HsmdError> 
 
     let _turn = take_turn_to_start(&hsm);
     if let Some(daemon) = find_daemon(&hsm)? {
+        if speaks_other_protocol(&hsm) {
+            return Err(HsmdError::NeedsRestart(hsm));
+        }
         return Ok(Outcome::AlreadyRunning(daemon));
     }
 

@@ -2,7 +2,6 @@
 //! explanation, so a line gets the same help whether or not it runs.
 
 use super::advice::missing_type;
-use super::arguments::USER_TYPE;
 use super::{COMMANDS, Command, Outcome, Session};
 use crate::tools::Tool;
 use crate::tools::advice::misplaced::{self, Prompt};
@@ -70,19 +69,18 @@ impl Explanation {
         usage: &UsageError,
     ) -> Self {
         // If the user type is left out, as in `loginHSM alice secret`, the parser takes `alice` for the type, and says
-        // that the last argument is missing. Saved transcripts and expect scripts rely on that text, so the session's
-        // output has the real cause only for a person.
+        // that the last argument is missing.
         let type_hint = missing_type(command, arguments).filter(|_| matches!(usage, UsageError::Missing(_)));
-        let cause = if type_hint.is_some() { &UsageError::Missing(USER_TYPE.what) } else { usage };
-        let shown = if console.audience().is_person() { cause } else { usage };
-
-        let usage_hint = command.usage_hint(arguments, usage, secret_word(console));
+        let (cause, hint) = match type_hint {
+            Some(hint) => (&UsageError::Wrong("the first argument is not a user type"), Some(hint)),
+            None => (usage, command.usage_hint(arguments, usage, secret_word(console))),
+        };
         Self {
             kind: ErrorKind::Usage,
             summary: format!("{} failed: {cause}", command.name),
-            headline: format!("{} failed: {shown}\n", command.name),
+            headline: format!("{} failed: {cause}\n", command.name),
             details: format!("Syntax: {}\n", command.syntax()),
-            hints: type_hint.into_iter().chain(usage_hint).collect(),
+            hints: Vec::from_iter(hint),
             tool: None,
         }
     }

@@ -222,9 +222,9 @@ mod tests {
             ("getKeyInfo ", "-k"),
             ("listUsers ", "admin alice"),
             ("syncHSM ", "0 1 all"),
-            ("syncHSM all -d", "admin alice users keys -restore -delete"),
-            ("syncHSM all keys -", "-restore -delete"),
-            ("syncHSM 1 -restore -", "-delete"),
+            ("syncHSM all -d", "admin alice users keys -restore -delete -from"),
+            ("syncHSM all keys -", "-restore -delete -from"),
+            ("syncHSM 1 -restore -", "-delete -from"),
             ("nonsense ", ""),
         ] {
             let words = COMMANDS.complete(line, &known).words().unwrap();

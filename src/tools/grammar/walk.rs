@@ -91,7 +91,11 @@ impl Walk {
         if self.rest.iter().any(|argument| argument.need == Need::Required) {
             return Vec::new();
         }
-        let last_options = self.arguments.iter().rev().take_while(|argument| argument.flag.is_some());
+        // After a password with a blank, a flag with a value would keep the next word from being hidden.
+        let has_secret = self.arguments.iter().any(|argument| argument.kind.is_secret());
+        let is_free =
+            |argument: &&Argument| argument.kind == Kind::Switch || (argument.flag.is_some() && !has_secret);
+        let last_options = self.arguments.iter().rev().take_while(is_free);
         last_options.filter(|option| !self.has(option)).collect()
     }
 

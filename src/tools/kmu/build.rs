@@ -144,8 +144,8 @@ impl Build {
     /// Returns the text before the new key's handle for `importPrivateKey`.
     pub(super) fn imported(self) -> &'static str {
         match self {
-            Self::A => "\n\tPrivate Key Unwrapped.  Key Handle: ",
-            Self::B => "\n\tPrivate Key Imported.  Key Handle: ",
+            Self::A => "Private Key Unwrapped.  Key Handle: ",
+            Self::B => "Private Key Imported.  Key Handle: ",
         }
     }
 

@@ -23,6 +23,10 @@ pub(super) struct KeyReport {
 pub(super) enum Details {
     /// The line of a single key, which has this text before the handle.
     Key(&'static str),
+    /// Like `Key`, but not indented, as AWS's `importPubKey` prints it.
+    UnindentedKey(&'static str),
+    /// Like `Key`, but without an empty line above it, as AWS's `insertMaskedObject` prints it.
+    AdjoiningKey(&'static str),
     /// The line of a key pair.
     Pair,
 }
@@ -30,11 +34,13 @@ pub(super) enum Details {
 impl Details {
     fn format(self, handles: &[KeyHandle]) -> String {
         match (self, handles) {
-            (Self::Key(text), _) => handles.iter().map(|handle| format!("{text}{handle}\n")).collect(),
+            (Self::Key(text), [handle]) => line(&format!("{text}{handle}")),
+            (Self::UnindentedKey(text), [handle]) => format!("\n{text}{handle}\n"),
+            (Self::AdjoiningKey(text), [handle]) => format!("\t{text}{handle}\n"),
             (Self::Pair, [public, private]) => line(&format!(
                 "Cfm3GenerateKeyPair:    public key handle: {public}    private key handle: {private}"
             )),
-            (Self::Pair, _) => String::new(),
+            _ => String::new(),
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use super::{COMMANDS, Session, run_line};
 use crate::tools::advice::misplaced::{self, Hint, Prompt};
+use crate::tools::grammar::LookupError;
 use crate::tools::grammar::split;
 use crate::tools::outcome::CommandResult;
 use crate::tools::{self, Restrictions, Tool, state};
@@ -28,11 +29,15 @@ impl tools::Session for Session<'_> {
     fn run_line(&mut self, line: &str, restrictions: Restrictions) -> CommandResult {
         let outcome = run_line(self, line, &restrictions);
         if let Some((word, _)) = split(line)
-            && COMMANDS.find(word).is_err()
-            && let Some(Hint { text, tool }) = misplaced::for_unknown(line, Prompt::Keys, self.secret_word())
+            && let Err(unknown) = COMMANDS.find(word)
         {
-            let text = if tool == Some(Tool::Cmu) { self.with_dev_dir(text, Tool::Cmu) } else { text };
-            self.console.hint(&text);
+            if let Some(Hint { text, tool }) = misplaced::for_unknown(line, Prompt::Keys, self.secret_word())
+            {
+                let text = if tool == Some(Tool::Cmu) { self.with_dev_dir(text, Tool::Cmu) } else { text };
+                self.console.hint(&text);
+            } else if let LookupError::Nothing { nearest: Some(nearest), .. } = unknown {
+                self.console.advise(&format!("Did you mean {nearest}?"));
+            }
         }
         self.finish_line(outcome)
     }

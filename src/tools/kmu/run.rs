@@ -42,7 +42,8 @@ fn run(session: &mut Session<'_>, line: &str, restrictions: &Restrictions) -> Ou
             } else {
                 COMMANDS.redact(line)
             };
-            session.console.list(&format!("\n\tError: Unknown command: {line}\n{}", list()));
+            // A pager would hide the error, and swallow what is pasted next.
+            session.console.print(&format!("\n\tError: Unknown command: {line}\n{}", list()));
             session.fail(ErrorKind::UnknownCommand, &unknown.without_word());
             return Outcome::Failed;
         }

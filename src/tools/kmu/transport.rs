@@ -49,21 +49,25 @@ pub(super) struct Export {
     pub(super) out: String,
 }
 
+/// The arguments that each exporting command declares in its own words.
+pub(super) struct ExportFlags {
+    pub(super) key: &'static Argument,
+    pub(super) wrapping: &'static Argument,
+    pub(super) out: &'static Argument,
+}
+
 impl Export {
-    /// Parses a command's arguments. Each command has its own flags for the key, the wrapping key and the output file.
-    pub(super) fn parse(
-        args: &ParsedArgs<'_>,
-        [key, wrapping, out]: [&Argument; 3],
-    ) -> Result<Self, UsageError> {
+    /// Parses a command's arguments.
+    pub(super) fn parse(args: &ParsedArgs<'_>, flags: &ExportFlags) -> Result<Self, UsageError> {
         let mechanism = args.optional_value(&MECHANISM, ParsedArgs::number::<u32>)?;
         if mechanism.is_some_and(|mechanism| mechanism != NIST_AES_WRAP) {
             return Err(UsageError::Wrong("Invalid wrapping mechanism specified."));
         }
         Ok(Self {
-            handle: args.handle(key)?,
-            wrapping: args.handle(wrapping)?,
+            handle: args.handle(flags.key)?,
+            wrapping: args.handle(flags.wrapping)?,
             wrapping_key_file: args.optional_value(&WRAPPING_KEY_FILE, ParsedArgs::text)?,
-            out: args.text(out)?,
+            out: args.text(flags.out)?,
         })
     }
 

@@ -46,8 +46,8 @@ impl Found {
 
 /// Returns the named files, and the files in the named directories.
 ///
-/// A file that is both named and found in a directory is listed once, at its first position. A file is repeated if the
-/// same path is given again. So `dir dir/a.md` lists `a.md` once, but `dir/a.md dir/a.md` lists it twice.
+/// A file to which several paths lead is listed once, at its first position. A file is repeated only if the same path is
+/// given again. So `dir dir/a.md` lists `a.md` once, but `dir/a.md dir/a.md` lists it twice.
 pub(crate) fn find(paths: &[PathBuf]) -> Vec<Found> {
     let named = paths.iter().filter(|path| !path.is_dir()).map(|path| location(path)).collect();
     let mut mentions = HashMap::<PathBuf, usize>::new();
@@ -65,8 +65,7 @@ pub(crate) fn find(paths: &[PathBuf]) -> Vec<Found> {
             vec![Found { path: path.clone(), verdict: None }]
         };
         for file in files {
-            let location = location(&file.path);
-            if !named.contains(&location) || listed.insert((location, *mention)) {
+            if listed.insert((location(&file.path), *mention)) {
                 all.push(file);
             }
         }

@@ -56,7 +56,7 @@ fn activates_cluster(translation: &Translation) -> bool {
 
 impl PreparedCluster {
     pub(super) fn new(translation: &Translation, options: &Options) -> Result<Self, ProofError> {
-        let storage = Storage::ForPrograms(Arc::default());
+        let storage = Storage::ForPrograms { violations: Arc::default(), net: None };
         let plan = ClusterPlan { nodes: Some(options.nodes), storage, ..ClusterPlan::default() };
         let runner = Runner::start(plan, &Preparation::default())?;
         let setup = setup(translation, options);

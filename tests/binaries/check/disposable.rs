@@ -25,6 +25,7 @@ fn a_page_for_a_test_cluster_runs_without_its_fixture_and_sample_values() {
             let ended = lasting.run(&format!("{CHECK} {option} --var password=$PW a.md")).with_code(0);
 
             assert_eq!(ended.stderr.contains("DELETE  user bob"), option == "--rehearse", "{}", ended.stderr);
+            assert!(!ended.stderr.contains("real run"), "{}", ended.stderr);
             assert_eq!(lasting.has_deleted_bob(), option == "--disposable");
         }
     }

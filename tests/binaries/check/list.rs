@@ -52,3 +52,11 @@ fn no_report_is_written() {
     assert_eq!(listed.stdout, "./a.transcript\n");
     assert!(!directory.path().join("reports").exists());
 }
+
+#[test]
+fn a_directory_inside_another_adds_no_file_but_a_repeated_path_does() {
+    let suite = Suite::of(&[("a.transcript", PASSING.as_bytes()), ("sub/b.transcript", PASSING.as_bytes())]);
+
+    assert_eq!(suite.check("--list d d/sub").with_code(0).stdout, "d/a.transcript\nd/sub/b.transcript\n");
+    assert_eq!(suite.check("--list d/sub d/sub").with_code(0).stdout, "d/sub/b.transcript\n".repeat(2));
+}

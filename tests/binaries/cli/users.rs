@@ -7,6 +7,7 @@ use testutils::cluster::Cluster;
 use testutils::process::{Process, cli, run, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
+use crate::console::lasting::{FILE, Lasting, OFFICER};
 
 #[test]
 fn a_new_cluster_is_activated_once() {
@@ -159,4 +160,22 @@ fn passwords_of_the_command_line_are_not_in_the_list_of_processes() {
     wait_until(|| fixture.home.path().join("digests").exists());
     let printed = fs::read_to_string(format!("/proc/{}/cmdline", program.id())).unwrap();
     assert!(printed.contains("\0--change-password\0********\0--token\0digests"), "{printed}");
+}
+
+#[test]
+fn a_name_with_different_roles_on_different_hsms_has_one_row() {
+    let lasting = Lasting::new();
+    let users = "createUser CO both -env PW\ncreateUser CU both -env PW\n\
+        server 0\ncreateUser CO either -env PW\nserver 1\ncreateUser CU either -env PW\n";
+    lasting.play(FILE, &format!("{OFFICER}{users}")).with_code(0);
+
+    let listed = lasting.run("cloudhsm-cli --config cluster user list").with_code(0);
+
+    let response: Value = serde_json::from_str(&listed.stdout).unwrap();
+    let roles = |name: &str| {
+        let rows = response["data"]["users"].as_array().unwrap().iter();
+        Vec::from_iter(rows.filter(|row| row["username"] == name).map(|row| row["role"].as_str().unwrap()))
+    };
+    assert_eq!([roles("either"), roles("both")], [vec!["inconsistent"], vec!["admin", "crypto-user"]]);
+    assert!(listed.stderr.contains("either has different roles") && !listed.stderr.contains("lacks"));
 }

@@ -9,6 +9,7 @@ use testutils::privileges::bound_by_modes;
 use testutils::process::{configure, run, utf8};
 
 use super::Files;
+use crate::console::lasting::Lasting;
 
 #[test]
 fn a_missing_file_is_named_with_the_command_that_creates_it() {
@@ -150,4 +151,29 @@ fn usage_errors_exit_with_2() {
         assert_eq!(files.snapshot(), before, "{wrong:?}");
     }
     run(&mut configure(&["--template", "hsmd"]), "").with_code(2);
+}
+
+#[test]
+fn a_warning_has_a_path_with_the_word_password_unchanged() {
+    let lasting = Lasting::new();
+    let files = "--client-config password-vault/client.cfg --cmu-config password-vault/m.cfg";
+    lasting.run(&format!("mkdir password-vault; configure {files} --cluster cluster")).with_code(0);
+    lasting.run("sed -i 's/\"hostname\"/\"misspelt\": 1, \"hostname\"/' password-vault/m.cfg").with_code(0);
+
+    let log = lasting.run(&format!("configure {files} -a 10.7.7.7 -i 1")).stderr
+        + &lasting
+            .run(&format!("hsmd cluster init other --net 127.9.9.0; configure {files} --cluster other"))
+            .stderr;
+
+    assert!(log.contains("password-vault/") && !log.contains('\\'), "{log}");
+}
+
+#[test]
+fn the_error_for_a_packaged_file_says_how_to_get_a_cluster() {
+    let lasting = Lasting::new();
+
+    let log =
+        lasting.run("configure --template cmu > new.cfg; cloudhsm_mgmt_util new.cfg").with_code(2).stderr;
+
+    assert!(log.contains("`hsmd cluster init DIR`") && log.contains("--dev 3"), "{log}");
 }

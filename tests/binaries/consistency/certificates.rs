@@ -124,6 +124,7 @@ fn what_the_clone_has_removed_or_changed_is_named_with_its_repair() {
 
     let night = family.play(NIGHT).with_code(4).stderr;
 
+    assert!(family.play(NIGHT).stdout.contains("in 2 of the users, keys and certificates"));
     for finding in
         ["\"removed\": removed on the destination", "\"older\": the destination has a newer version"]
     {

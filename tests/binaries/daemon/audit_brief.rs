@@ -127,6 +127,7 @@ fn a_selection_that_cannot_match_is_refused_with_the_way_forward() {
     for period in ["2027-01-05 --until 2027-01-05", "7d --until 7d", "1d --until 7d --brief"] {
         assert!(error(&format!("--since {period}")).contains("give --until the next day"), "{period}");
     }
+    assert!(error("--since $(date -u -d '2 days' +%F)").contains("--since is in the future"));
     let days = "--since $(date -u -d yesterday +%F) --until $(date -u -d tomorrow +%F)";
     assert_eq!(brief(&cluster, &format!("--user bob {days}")).len(), 1);
     assert!(error("--key payments").contains("handle, such as 6; `listKeys LABEL`"));

@@ -111,8 +111,14 @@ fn a_shell_reads_the_paths_in_suggested_commands_as_they_are() {
 #[test]
 fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
     for (fault, hint) in [
-        ("is down", Some("Server 1 is down, so its lines are for when it is back.")),
-        ("dies after 1", Some("If server 1 is down, its lines are for when it is back.")),
+        (
+            "is down",
+            Some("Server 1 is down, so wait until it is back before you enter the lines that repair it."),
+        ),
+        (
+            "dies after 1",
+            Some("If server 1 is down, wait until it is back before you enter the lines that repair it."),
+        ),
         ("lacks CU alice", None),
     ] {
         let script = format!(

@@ -21,7 +21,7 @@ fn every_command_that_starts_with_a_user_type_says_when_that_is_missing() {
     };
     let missing = play(&(lines("canary77") + "createUser alice canary77"));
     assert_eq!(
-        missing.stderr.matches("The user type is missing").count(),
+        missing.stderr.matches("The user type comes before").count(),
         commands.len() + 1,
         "{}",
         missing.stderr
@@ -31,12 +31,10 @@ fn every_command_that_starts_with_a_user_type_says_when_that_is_missing() {
         "{}",
         missing.stderr
     );
-    assert!(
-        missing.stdout.contains("createUser failed: password is missing\n"),
-        "transcripts have this line"
-    );
+    assert!(!missing.stdout.contains("is missing"), "{}", missing.stdout);
+    assert!(missing.stdout.contains("createUser failed: the first argument is not a user type\n"));
     let present = play(&(lines("CU") + &lines("cu") + "createUser CU alice")).stderr;
-    assert!(!present.contains("type is missing"), "{present}");
+    assert!(!present.contains("user type"), "{present}");
 }
 
 #[test]

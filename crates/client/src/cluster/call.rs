@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::login::LoginEffect;
 use super::request_log::RequestLog;
-use super::round::{Execute, RoundKind};
+use super::round::{DryRun, Execute, RoundKind};
 use super::{Cluster, Dial, PreparedRequest, ServerError, ServerResult};
 use protocol::message::{Reservation, Response, Terms};
 use protocol::{Access, Effect, Operation, Refusal};
@@ -88,10 +88,8 @@ impl Cluster {
         &mut self,
         requests: &[(usize, PreparedRequest<O>)],
     ) -> impl Future<Output = Vec<CompletedCall<O::Reply>>> + use<O> {
-        let calls: Vec<_> = requests
-            .iter()
-            .map(|(number, request)| self.call::<O, Execute>(*number, request, None))
-            .collect();
+        let calls: Vec<_> =
+            requests.iter().map(|(number, request)| self.call::<O, Execute>(*number, request)).collect();
         async move { join_all(calls).await.into_iter().map(RawCall::decode::<O, Execute>).collect() }
     }
 
@@ -100,9 +98,26 @@ impl Cluster {
         completed.into_iter().map(|completed| self.complete(completed)).collect()
     }
 
-    /// Returns a call that sends a request to one server, as a dry run or for execution, depending on `K`. With a
-    /// `reservation`, the call also takes or releases a reservation on what the request changes.
+    /// Returns a call that sends a request to one server, as a dry run or for execution, depending on `K`.
     pub(super) fn call<O: Operation, K: RoundKind<O>>(
+        &mut self,
+        number: usize,
+        request: &PreparedRequest<O>,
+    ) -> CallFuture {
+        self.call_with::<O, K>(number, request, None)
+    }
+
+    /// Returns a dry run that also takes or releases a reservation on what the request changes.
+    pub(super) fn reserving_call<O: Operation>(
+        &mut self,
+        number: usize,
+        request: &PreparedRequest<O>,
+        reservation: Reservation,
+    ) -> CallFuture {
+        self.call_with::<O, DryRun>(number, request, Some(reservation))
+    }
+
+    fn call_with<O: Operation, K: RoundKind<O>>(
         &mut self,
         number: usize,
         request: &PreparedRequest<O>,

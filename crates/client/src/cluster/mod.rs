@@ -323,7 +323,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<()>> {
-        self.call_all::<O, DryRun>(scope, request, None).await
+        self.call_all::<O, DryRun>(scope, request).await
     }
 
     /// Executes a request on these servers concurrently, and returns the results in the order of `scope`. A server that
@@ -334,7 +334,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<O::Reply>> {
-        self.call_all::<O, Execute>(scope, request, None).await
+        self.call_all::<O, Execute>(scope, request).await
     }
 
     /// Executes an operation on these servers concurrently, without a dry run. This is meant for operations that change
@@ -371,7 +371,7 @@ impl Cluster {
         let calls = scope
             .iter()
             .enumerate()
-            .map(|(position, number)| indexed(position, self.call::<O, Execute>(*number, &first, None)));
+            .map(|(position, number)| indexed(position, self.call::<O, Execute>(*number, &first)));
         let mut calls: FuturesUnordered<_> = calls.collect();
 
         while let Some((position, completed)) = calls.next().await {
@@ -380,7 +380,7 @@ impl Cluster {
             match result {
                 Ok(page) => {
                     if let Some(more) = next(&page) {
-                        let call = self.call::<O, Execute>(*number, &PreparedRequest::new(more)?, None);
+                        let call = self.call::<O, Execute>(*number, &PreparedRequest::new(more)?);
                         calls.push(indexed(position, call));
                     }
                     if let Ok(pages) = pages {
@@ -421,9 +421,27 @@ impl Cluster {
         &mut self,
         scope: &[usize],
         request: &PreparedRequest<O>,
-        reservation: Option<Reservation>,
     ) -> Vec<ServerResult<K::Reply>> {
-        let calls = scope.iter().map(|number| self.call::<O, K>(*number, request, reservation)).collect();
+        let calls = scope.iter().map(|number| self.call::<O, K>(*number, request)).collect();
+        self.await_all::<O, K>(scope, calls).await
+    }
+
+    /// Like [`dry_run`](Self::dry_run), but also takes or releases a reservation.
+    async fn reserve_on_all<O: Operation>(
+        &mut self,
+        scope: &[usize],
+        request: &PreparedRequest<O>,
+        reservation: Reservation,
+    ) -> Vec<ServerResult<()>> {
+        let calls = scope.iter().map(|number| self.reserving_call(*number, request, reservation)).collect();
+        self.await_all::<O, DryRun>(scope, calls).await
+    }
+
+    async fn await_all<O: Operation, K: RoundKind<O>>(
+        &mut self,
+        scope: &[usize],
+        calls: Vec<CallFuture>,
+    ) -> Vec<ServerResult<K::Reply>> {
         let completed = self.gather(scope, calls, K::no_response).await;
         completed.into_iter().map(|raw| self.complete(raw.decode::<O, K>())).collect()
     }
@@ -433,7 +451,7 @@ impl Cluster {
         number: usize,
         request: &PreparedRequest<O>,
     ) -> ServerResult<K::Reply> {
-        let result = self.call_all::<O, K>(&[number], request, None).await.pop();
+        let result = self.call_all::<O, K>(&[number], request).await.pop();
         result.unwrap_or_else(|| Err(ServerError::NotReached("no such server".to_owned())))
     }
 }

@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use aws_lc_rs::rand;
 use tokio::time::timeout;
 
-use super::round::DryRun;
 use super::{Cluster, PreparedRequest, ServerError, ServerResult, successful};
 use protocol::message::Reservation;
 use protocol::{Operation, Refusal};
@@ -43,7 +42,7 @@ impl Cluster {
 
         loop {
             let sent = Instant::now();
-            let results = self.call_all::<O, DryRun>(scope, request, Some(reservation)).await;
+            let results = self.reserve_on_all(scope, request, reservation).await;
             let granting = successful(scope, &results);
             if granting.len() == scope.len() {
                 return (results, Some(sent));
@@ -89,7 +88,7 @@ impl Cluster {
         scope: &[usize],
         request: &PreparedRequest<O>,
     ) -> Vec<ServerResult<()>> {
-        self.call_all::<O, DryRun>(scope, request, Some(Reservation::Release)).await
+        self.reserve_on_all(scope, request, Reservation::Release).await
     }
 
     /// Commits a reserved change.

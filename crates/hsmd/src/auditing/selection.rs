@@ -62,7 +62,17 @@ pub fn parse_time(text: &str) -> Result<u64, &'static str> {
     let time = time.or_else(|| Some(NOW.saturating_sub(parse_age(text)?)));
     let time =
         time.ok_or("expected a date, a time or an age, such as 2027-01-05, 2027-01-05T12:00:00Z, 7d or 2h")?;
-    Ok(u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0))
+    Ok(microseconds(time))
+}
+
+/// Returns whether a result of [`parse_time`] is in the future.
+#[must_use]
+pub fn is_future(time: u64) -> bool {
+    time > microseconds(*NOW)
+}
+
+fn microseconds(time: OffsetDateTime) -> u64 {
+    u64::try_from(time.unix_timestamp_nanos() / 1000).unwrap_or(0)
 }
 
 /// Parses an age such as `7d` or `1h 30m`.

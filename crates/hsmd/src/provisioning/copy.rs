@@ -1,7 +1,6 @@
 //! Makes a throw-away copy of an HSM for a rehearsal. Unlike a clone, the copy has its original's identity and
 //! settings.
 
-use std::io;
 use std::path::Path;
 
 use super::backup::{Backup, BackupError, read_hsm};
@@ -30,8 +29,6 @@ const FILES: [&str; 10] =
 pub enum OriginalState {
     Stopped,
     Running(Activity),
-    /// The HSM runs in a daemon that was started before an upgrade, and does not tell its activity.
-    RunningEarlierRelease,
 }
 
 impl OriginalState {
@@ -43,7 +40,6 @@ impl OriginalState {
     pub fn of(original: &Path) -> Result<Self, BackupError> {
         match control::request(original, &ControlRequest::Activity) {
             Ok(activity) => Ok(activity.map_or(Self::Stopped, Self::Running)),
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(Self::RunningEarlierRelease),
             Err(error) => Err(BackupError::Running(original.to_owned(), error)),
         }
     }

@@ -4,7 +4,7 @@
 //! directory's owner can reach.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -25,6 +25,7 @@ use crate::storage::store::audit::PruneError;
 use crate::storage::store::{self, StoreError};
 use hsm::Unlock;
 use hsm::audit::AuditHead;
+use protocol::message::VERSION;
 use protocol::user::UserId;
 
 /// A request on the control socket.
@@ -54,12 +55,14 @@ pub enum ControlRequest {
     StopDaemon(DaemonInfo),
     /// Asks whether the HSM is healthy. The response is an `Option<Ailment>`.
     Health,
-    /// Asks for the HSM's [`Activity`]. A daemon of release 2.0.0 closes the connection instead.
+    /// Asks for the HSM's [`Activity`].
     Activity,
     /// Asks for the [hash of the HSM's users](hsm::Hsm::users_hash), which is a `u128`.
     UsersHash,
     /// Asks for the HSM's [`Accounts`](hsm::Accounts).
     Accounts,
+    /// Asks for the [version](VERSION) of the protocol that the HSM speaks with its clients.
+    ProtocolVersion,
 }
 
 /// What a snapshot does not tell about a running HSM.
@@ -83,11 +86,11 @@ pub(super) fn serve(
     stop: CancellationToken,
 ) -> io::Result<impl Future<Output = ()> + use<>> {
     let socket = Socket::listen(directory)?;
-    let context = (hsm.engine.clone(), Arc::downgrade(hsm), daemon, directory.to_owned());
-    let handler = move |request| {
-        let (engine, hsm, daemon, directory) = context.clone();
-        async move { handle(request, &engine, &hsm, daemon.as_ref(), &directory).await }
-    };
+    let engine = hsm.engine.clone();
+    let hsm = Arc::downgrade(hsm);
+    let directory = directory.to_owned();
+    let handler =
+        move |request| handle(request, engine.clone(), hsm.clone(), daemon.clone(), directory.clone());
     Ok(socket.respond(handler, stop))
 }
 
@@ -95,11 +98,12 @@ pub(super) fn serve(
 /// requests that need more than the engine.
 async fn handle(
     request: ControlRequest,
-    engine: &Engine,
-    hsm: &Weak<Shared>,
-    daemon: Option<&Daemon>,
-    directory: &Path,
+    engine: Engine,
+    hsm: Weak<Shared>,
+    daemon: Option<Daemon>,
+    directory: PathBuf,
 ) -> Option<Response> {
+    let daemon = daemon.as_ref();
     let mut afterwards = None;
     let bytes = match request {
         // A `Vec` would have the same encoding, but is encoded one byte at a time.
@@ -112,16 +116,16 @@ async fn handle(
             if let FaultRequest::Inject(fault, _) = &request {
                 tracing::info!(fault, "fault injected");
             }
-            encode(&fault_request::execute(hsm, request).await)
+            encode(&fault_request::execute(&hsm, request).await)
         }
-        ControlRequest::ReloadMembers => encode(&reload_members(&*hsm.upgrade()?, directory).await),
+        ControlRequest::ReloadMembers => encode(&reload_members(&*hsm.upgrade()?, &directory).await),
         ControlRequest::AuditPart(after) => {
             let part = engine
                 .with_store(move |store| store.audit_part(after).map_err(|error| error.to_string()))
                 .await;
             encode(&part.unwrap_or_else(store_failed))
         }
-        ControlRequest::Prune(from, to) => encode(&prune(engine, from, to).await),
+        ControlRequest::Prune(from, to) => encode(&prune(&engine, from, to).await),
         ControlRequest::Health => encode(&health::examine(&*hsm.upgrade()?).await),
         ControlRequest::Activity => {
             let replicates = hsm.upgrade()?.replication.is_started.load(Ordering::Relaxed);
@@ -129,6 +133,7 @@ async fn handle(
         }
         ControlRequest::UsersHash => encode(&engine.snapshot().await?.users_hash()),
         ControlRequest::Accounts => encode(&engine.snapshot().await?.accounts()),
+        ControlRequest::ProtocolVersion => encode(&VERSION),
         ControlRequest::DescribeDaemon => encode(&daemon.map(|daemon| &daemon.info)),
         ControlRequest::StopDaemon(meant) => {
             afterwards = daemon.filter(|daemon| daemon.info == meant).map(Daemon::stop_on_drop);
@@ -175,6 +180,16 @@ pub fn request<T: DeserializeOwned>(directory: &Path, request: &ControlRequest) 
 /// Returns the snapshot of the HSM that is running in a directory, or `None` if none is.
 pub(crate) fn request_snapshot(directory: &Path) -> io::Result<Option<Bytes>> {
     socket::request_bytes(directory, &ControlRequest::Snapshot, TIMEOUT)
+}
+
+/// Returns whether the HSM of a directory is running, but would refuse this release's clients. A daemon that does not know
+/// the question is of another release, too.
+#[must_use]
+pub fn speaks_other_protocol(directory: &Path) -> bool {
+    match request::<u16>(directory, &ControlRequest::ProtocolVersion) {
+        Ok(version) => version.is_some_and(|version| version != VERSION),
+        Err(error) => error.kind() == io::ErrorKind::InvalidData,
+    }
 }
 
 /// Returns what ails the HSM of a directory. Returns `None` if the HSM is healthy, or is not running.

@@ -15,7 +15,7 @@ use crate::engine::status::WriteState;
 pub enum Ailment {
     #[error("it does not respond")]
     NoResponse,
-    #[error("it is stopping, or of another release")]
+    #[error("it is stopping, or is of another release and needs a restart")]
     OtherRelease,
     #[error("an injected fault keeps it from serving clients")]
     InjectedFault,

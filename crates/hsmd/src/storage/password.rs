@@ -84,6 +84,21 @@ fn rehash_and_compare(
     Some(computed == hash.hash?)
 }
 
+/// More bytes of stack than hashing takes, also without optimization.
+const HASHING_STACK: usize = 64 * 1024;
+
+/// Argon2 leaves a copy of the password on the stack. It must be below the caller's frame, so that the caller can wipe it.
+#[inline(never)]
+fn hash_into(
+    argon2: &Argon2<'_>,
+    password: &Secret,
+    salt: &Salt,
+    output: &mut [u8],
+    blocks: &mut [Block],
+) -> argon2::Result<()> {
+    argon2.hash_password_into_with_memory(password.expose().as_bytes(), salt, output, blocks)
+}
+
 impl Memory {
     /// Computes a hash in this memory, and wipes the memory afterwards, even if hashing has failed.
     fn hash(
@@ -99,8 +114,8 @@ impl Memory {
         let mut bytes = [0; Output::MAX_LENGTH];
         let output = bytes.get_mut(..length)?;
         let argon2 = Argon2::new(algorithm, version, params.clone());
-        let hashed =
-            argon2.hash_password_into_with_memory(password.expose().as_bytes(), salt, output, &mut *blocks);
+        let hashed = hash_into(&argon2, password, salt, output, blocks);
+        zeroize::zeroize_stack::<HASHING_STACK>();
         // The barrier keeps the compiler from removing these writes. `Zeroize` would write one word at a time.
         blocks.fill(Block::new());
         zeroize::optimization_barrier(blocks);

@@ -51,7 +51,7 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         let copies = by_account.entry(Account::new(user.user_type, &user.name)).or_insert(first_copy);
         copies.by_server.push((number, user));
     }
-    let mut users = Vec::from_iter(by_account);
+    let mut users = merge_roles(by_account);
     users.sort_by_key(|(account, copies)| (account.user_type == UserType::Au, copies.position));
 
     for (number, _) in &responses {
@@ -67,8 +67,39 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         }
     }
 
+    for (account, _) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
+        let name = &account.name;
+        session.console.advise(&format!(
+            "{name} has different roles: delete the user with each role, and create her again"
+        ));
+    }
+
     let member_count = session.cluster().members().len();
     Ok(users.into_iter().map(|(account, copies)| row(account, &copies.by_server, member_count)).collect())
+}
+
+/// Joins the accounts of a name that has one role on some HSMs, and another role on others. If an HSM has both accounts,
+/// they are two users.
+fn merge_roles(by_account: BTreeMap<Account, Copies<'_>>) -> Vec<(Account, Copies<'_>)> {
+    let mut by_name: BTreeMap<String, Vec<(Account, Copies<'_>)>> = BTreeMap::new();
+    for (account, copies) in by_account {
+        let users = by_name.entry(account.name.clone()).or_default();
+        let is_apart = |other: &Copies<'_>| {
+            other.by_server.iter().all(|(it, _)| copies.by_server.iter().all(|(own, _)| own != it))
+        };
+        match users.iter_mut().find(|(_, other)| is_apart(other)) {
+            Some((_, other)) => {
+                other.position = other.position.min(copies.position);
+                other.by_server.extend(copies.by_server);
+            }
+            None => users.push((account, copies)),
+        }
+    }
+    by_name.into_values().flatten().collect()
+}
+
+fn has_several_roles(copies: &[(usize, &UserRow)]) -> bool {
+    copies.array_windows().any(|[(_, one), (_, next)]| one.user_type != next.user_type)
 }
 
 /// Merges the entries that the HSMs have for one user. `member_count` is the number of HSMs in the cluster, including
@@ -81,7 +112,7 @@ fn row(account: Account, copies: &[(usize, &UserRow)], member_count: usize) -> R
         all.all(|other| other == first).then_some(first)
     };
     Row {
-        role: role(account.user_type),
+        role: if has_several_roles(copies) { INCONSISTENT } else { role(account.user_type) },
         locked: match agreed_value(|user| user.login_failures >= LOCKOUT) {
             Some(true) => "true",
             Some(false) => "false",
@@ -96,7 +127,8 @@ fn row(account: Account, copies: &[(usize, &UserRow)], member_count: usize) -> R
 
 impl Row {
     pub(super) fn is(&self, user: &UserOptions) -> bool {
-        self.username.eq_ignore_ascii_case(&user.username) && self.role == role(user.role.user_type())
+        self.username.eq_ignore_ascii_case(&user.username)
+            && [role(user.role.user_type()), INCONSISTENT].contains(&self.role)
     }
 }
 

@@ -32,7 +32,9 @@ pub(in crate::tools::cmu) fn hint_at_outage(session: &mut Session<'_>, number: u
         ServerError::NoAnswer(_) | ServerError::Interrupted => format!("If server {number} is down,"),
         ServerError::Refused(_) | ServerError::Limited => return,
     };
-    session.console.hint(&format!("{outage} its lines are for when it is back."));
+    session
+        .console
+        .hint(&format!("{outage} wait until it is back before you enter the lines that repair it."));
 }
 
 /// Returns a reminder that the repair may need quorum approvals. `name` is the command's name, and `command` is its

@@ -104,8 +104,9 @@ impl Action for CompareHsm {
         print_differences(session, &differences, &labels, screen);
         let users_and_keys_result = print_conclusion(session, &inventories, &differences, &settings);
 
+        let audience = session.console.audience();
         // Only a person at a terminal has seen the keys' labels among the differences. Otherwise a hint lists them.
-        let mut hints = Vec::from_iter(labels.legend().filter(|_| !session.console.audience().is_person()));
+        let mut hints = Vec::from_iter(labels.legend().filter(|_| !audience.is_person()));
 
         if let Some(source) = source {
             let plan = plan_copies_from(session, &inventories, source)?;
@@ -122,8 +123,10 @@ impl Action for CompareHsm {
                     // The file is meant to be run, so its remarks become comments.
                     write_plan(session, file, &plan_text(source, &plans, &newer, "# "), is_complete)?
                 }
-                None if is_plan_condensed => format!("\n{}", condensed_plan(source, &plans, &newer)),
-                None => format!("\n{full_plan}"),
+                None if is_plan_condensed => {
+                    audience.folded(format!("\n{}", condensed_plan(source, &plans, &newer)))
+                }
+                None => audience.folded(format!("\n{full_plan}")),
             };
             session.console.list(&text);
 

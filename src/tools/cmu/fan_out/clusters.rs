@@ -18,7 +18,7 @@ impl Session<'_> {
     }
 
     /// Returns the numbers of the servers, grouped by cluster. A server that has not proved which cluster it belongs to
-    /// is left out. HSMs of early releases send no cluster ID, so a clone and its original then count as one cluster.
+    /// is left out.
     pub(in crate::tools::cmu) fn clusters(&self) -> Vec<Vec<usize>> {
         let mut clusters: Vec<Vec<&Server>> = Vec::new();
         for server in self.cluster.servers().iter().filter(|server| server.is_trusted()) {

@@ -40,6 +40,7 @@ pub(in crate::tools::cmu) fn print_plans(session: &mut Session<'_>, plans: &[Des
     for line in findings(session, plans, |_| true, Items::text) {
         text.push_str(&format!("{line}\n"));
     }
+    let text = session.console.audience().folded(text);
     session.console.print(&text);
 }
 
@@ -156,7 +157,10 @@ pub(in crate::tools::cmu) fn format_verdict(
     selection: &Selection,
     remaining: Option<&DestinationPlan>,
 ) -> String {
+    let has_certificates = remaining.is_some_and(|plan| plan.differing_certificates() > 0);
     let items = match selection {
+        Selection::Everything if has_certificates => "users, keys and certificates".to_owned(),
+        Selection::Keys if has_certificates => "keys and certificates".to_owned(),
         Selection::Everything => "users and keys".to_owned(),
         Selection::Users => "users".to_owned(),
         Selection::Keys => "keys".to_owned(),

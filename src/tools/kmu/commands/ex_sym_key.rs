@@ -2,7 +2,7 @@
 
 use crate::tools::grammar::{Argument, Kind, Permission};
 use crate::tools::kmu::stop::CommandOutput;
-use crate::tools::kmu::transport::{Export, MECHANISM, WRAPPING_KEY_FILE, write_output};
+use crate::tools::kmu::transport::{Export, ExportFlags, MECHANISM, WRAPPING_KEY_FILE, write_output};
 use crate::tools::kmu::{Action, Command, Intent, Session, Successor};
 use files::Content;
 use protocol::key::KeyClass;
@@ -21,8 +21,10 @@ token for service 5 (USE_KEY).",
     example: "exSymKey -k 8 -w 6 -out aes256_H8.key",
     successor: Successor::NO_PLAINTEXT_EXPORT,
     permission: Some(Permission::of::<WrapKey>()),
-    build: |args| Ok(Box::new(ExSymKey(Export::parse(args, [&KEY, &WRAPPING, &OUT])?))),
+    build: |args| Ok(Box::new(ExSymKey(Export::parse(args, &FLAGS)?))),
 };
+
+const FLAGS: ExportFlags = ExportFlags { key: &KEY, wrapping: &WRAPPING, out: &OUT };
 
 const KEY: Argument = Argument::flag("-k", "key-to-export", Kind::Handle, "Handle of key to export")
     .help("handle of the key to be exported");

@@ -63,7 +63,7 @@ impl Action for GenSymKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {
         match self.kind {
             RequestedKey::Supported(spec) => {
-                let details = Details::Key("\n\tSymmetric Key Created.  Key Handle: ");
+                let details = Details::Key("Symmetric Key Created.  Key Handle: ");
                 self.template.generate(session, spec, KeyReport { call: CALL, details })
             }
             RequestedKey::TripleDesOfWrongSize => {

@@ -85,7 +85,7 @@ impl Action for ImSymKey {
             return Err(stop.with_cause(session, is_hexadecimal.then(|| NEEDS_BYTES.to_owned())));
         }
         let class = KeyClass::Secret;
-        let details = Details::Key("\n\tSymmetric Key Unwrapped.  Key Handle: ");
+        let details = Details::Key("Symmetric Key Unwrapped.  Key Handle: ");
         Import { value, class, key_type, wrapping, wrapping_key_file, template }.run(session, details)
     }
 }

@@ -44,7 +44,8 @@ impl Action for ImportPubKey {
             id: template.id,
             lifetime: template.lifetime,
         };
-        let report = KeyReport { call: "CreatePublicKey", details: Details::Key("\nPublic Key Handle: ") };
+        let report =
+            KeyReport { call: "CreatePublicKey", details: Details::UnindentedKey("Public Key Handle: ") };
         let candidates = logged_in_first(&session.cluster);
         let output = self.template.run(session, &candidates, operation, |handle| vec![*handle], report);
         output.map_err(|stop| {

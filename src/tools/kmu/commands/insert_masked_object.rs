@@ -64,7 +64,8 @@ impl Action for InsertMaskedObject {
         let insert =
             InsertKey { object, place: HandleChoice::NewHandle(withdrawn), existing: OnConflict::Compare };
         let conditions = Conditions { reach, attested: None };
-        let report = KeyReport { call: "InsertMaskedObject", details: Details::Key("\tNew Key Handle: ") };
+        let report =
+            KeyReport { call: "InsertMaskedObject", details: Details::AdjoiningKey("New Key Handle: ") };
         let output = create(session, &candidates, insert, new_handle, &conditions, report);
         let is_created = session.result.effects.iter().any(|effect| matches!(effect, Effect::KeyCreated(_)));
         match (&session.refused, left_out) {

@@ -101,11 +101,11 @@ impl FileFormat {
 const MAX_FILE: u64 = 128 * 1024;
 
 const REPORT: KeyReport =
-    KeyReport { call: "UnWrapKey", details: Details::Key("\n\tKey Unwrapped.  Key Handle: ") };
+    KeyReport { call: "UnWrapKey", details: Details::Key("Key Unwrapped.  Key Handle: ") };
 
 /// The report for a file without a header. AWS's guide then shows one space after the period, and not two.
 const BARE_REPORT: KeyReport =
-    KeyReport { call: "Cfm2UnWrapWithTemplate3", details: Details::Key("\n\tKey Unwrapped. Key Handle: ") };
+    KeyReport { call: "Cfm2UnWrapWithTemplate3", details: Details::Key("Key Unwrapped. Key Handle: ") };
 
 impl Action for UnWrapKey {
     fn run(self: Box<Self>, session: &mut Session<'_>) -> CommandOutput {

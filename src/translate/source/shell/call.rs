@@ -20,6 +20,10 @@ const UNSUPPORTED_INPUT: &str =
     "the commands do not come from a here-document, singlecmd, echo or printf: translate them separately";
 const UNSUPPORTED_ARGUMENTS: &str = "an option, assignment or redirection that has no translation";
 
+fn without_backslash(text: String) -> Result<String, &'static str> {
+    if text.contains('\\') { Err("a backslash that echo or printf may interpret") } else { Ok(text) }
+}
+
 impl<'t> ShellScript<'t> {
     /// Parses a command that runs `tool`.
     pub(super) fn call(&self, command: Node<'t>, tool: Tool) -> Result<Session, &'static str> {
@@ -123,23 +127,19 @@ impl<'t> ShellScript<'t> {
                 return Ok(());
             }
             (["echo", "-e", words @ ..], None) => {
-                through_printf(&words.join(" "), LIKE_ECHO_E).replace("\\n", "\n")
+                without_backslash(through_printf(&words.join(" "), LIKE_ECHO_E).replace("\\n", "\n"))?
             }
             (["echo", words @ ..], None) if words.first().is_none_or(|word| !word.starts_with('-')) => {
-                words.join(" ")
+                without_backslash(words.join(" "))?
             }
+            // printf interprets backslashes only in its format, and not in the arguments of `%s`.
             (["printf", "%s\\n", lines @ ..], None) => lines.join("\n"),
             (["printf", format], None) if !format.contains('%') => {
-                through_printf(format, LIKE_PRINTF_FORMAT).replace("\\n", "\n")
+                without_backslash(through_printf(format, LIKE_PRINTF_FORMAT).replace("\\n", "\n"))?
             }
             _ => return Err(UNSUPPORTED_INPUT),
         };
 
-        // printf interprets backslashes only in its format, and not in the arguments of `%s`.
-        let is_verbatim = matches!(values.as_slice(), ["printf", "%s\\n", ..]);
-        if !is_verbatim && typed.contains('\\') {
-            return Err("a backslash that echo or printf may interpret");
-        }
         typed.lines().for_each(|line| session.type_line(*lines(*producer).start(), line));
         // The translation replaces the producer, too, so the call's range is extended to include it.
         call.words.start = producer.start_byte();

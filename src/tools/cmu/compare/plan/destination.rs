@@ -128,8 +128,11 @@ impl<'a> DestinationPlan<'a> {
         let users: BTreeSet<_> = users.chain(skipped().flat_map(Items::users)).collect();
         let mut keys = self.deleted_keys();
         keys.extend(self.keys().map(|key| key.handle).chain(skipped().flat_map(Items::keys).copied()));
-        let certificates =
-            self.certificates().count().saturating_add(skipped().flat_map(Items::certificates).count());
-        [users.len(), keys.len(), certificates].into_iter().sum()
+        [users.len(), keys.len(), self.differing_certificates()].into_iter().sum()
+    }
+
+    pub(in crate::tools::cmu) fn differing_certificates(&self) -> usize {
+        let skipped = self.skipped.iter().filter(|it| it.reason.is_difference());
+        self.certificates().count().saturating_add(skipped.flat_map(|it| it.items.certificates()).count())
     }
 }
