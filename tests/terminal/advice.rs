@@ -107,7 +107,7 @@ fn a_missing_type_is_not_taken_for_a_missing_password() {
     let cluster = Cluster::populated(2);
     let mut session = start(&cluster);
     for command in ["createUser", "loginHSM", "changePswd"] {
-        let text = enter(&mut session, &format!("{command} alice {PASSWORD}"), "The user type comes before");
+        let text = enter(&mut session, &format!("{command} alice {PASSWORD}"), "Begin with the user type");
         assert!(text.contains(&format!("{command} failed: the first argument is not a user type")), "{text}");
     }
 }

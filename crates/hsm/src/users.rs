@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::User;
 use protocol::user::{UserId, UserType};
 
-/// The users by ID. A copy of a key names its users, so a mirror looks up several names for each key.
+/// The users by ID, with an index of their names. The copy of a key has the names of its users, so without the index, each
+/// copied key would take several searches through all users.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "OrdMap<UserId, User>", into = "OrdMap<UserId, User>")]
 pub(crate) struct Users {
@@ -37,6 +38,7 @@ impl Users {
         }
     }
 
+    /// The caller must not change the name.
     pub(crate) fn get_mut(&mut self, id: UserId) -> Option<&mut User> {
         self.by_id.get_mut(&id)
     }

@@ -91,11 +91,12 @@ impl Walk {
         if self.rest.iter().any(|argument| argument.need == Need::Required) {
             return Vec::new();
         }
-        // After a password with a blank, a flag with a value would keep the next word from being hidden.
+        // In `loginHSM CO admin two words -2fa x`, all four last words may be a password with blanks, and are hidden. So in a
+        // command with a secret, a flag that takes a value counts only in its declared place.
         let has_secret = self.arguments.iter().any(|argument| argument.kind.is_secret());
-        let is_free =
+        let may_come_anywhere =
             |argument: &&Argument| argument.kind == Kind::Switch || (argument.flag.is_some() && !has_secret);
-        let last_options = self.arguments.iter().rev().take_while(is_free);
+        let last_options = self.arguments.iter().rev().take_while(may_come_anywhere);
         last_options.filter(|option| !self.has(option)).collect()
     }
 

@@ -7,7 +7,7 @@ use crate::tools::grammar::LookupError;
 use crate::tools::grammar::split;
 use crate::tools::outcome::CommandResult;
 use crate::tools::{self, Restrictions, Tool, state};
-use crate::ui::{Console, Input};
+use crate::ui::{Console, Input, Reader};
 
 impl tools::Session for Session<'_> {
     fn console(&mut self) -> &mut dyn Console {
@@ -35,8 +35,11 @@ impl tools::Session for Session<'_> {
             {
                 let text = if tool == Some(Tool::Cmu) { self.with_dev_dir(text, Tool::Cmu) } else { text };
                 self.console.hint(&text);
-            } else if let LookupError::Nothing { nearest: Some(nearest), .. } = unknown {
-                self.console.advise(&format!("Did you mean {nearest}?"));
+            } else if let LookupError::Nothing { nearest: Some(nearest), .. } = unknown
+                // Other readers have the suggestion in the line's failure, which a terminal does not show.
+                && matches!(self.console.audience().reader, Reader::Person | Reader::Expect)
+            {
+                self.console.hint(&format!("Did you mean {nearest}?"));
             }
         }
         self.finish_line(outcome)

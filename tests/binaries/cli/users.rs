@@ -179,3 +179,17 @@ fn a_name_with_different_roles_on_different_hsms_has_one_row() {
     assert_eq!([roles("either"), roles("both")], [vec!["inconsistent"], vec!["admin", "crypto-user"]]);
     assert!(listed.stderr.contains("either has different roles") && !listed.stderr.contains("lacks"));
 }
+
+#[test]
+fn the_first_admin_is_not_to_be_deleted_after_a_partial_activation() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+    cluster
+        .play("loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n")
+        .with_code(0);
+
+    let mut list = cli(&["user", "list"]);
+    let log = run(list.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "").stderr;
+
+    assert!(log.contains("is not activated") && !log.contains("delete"), "{log}");
+}

@@ -196,7 +196,7 @@ fn rivals_that_are_on_the_clone_already_are_named_unless_the_source_has_both() {
     remove(&family, EAST, 1);
     let log = family.play("server 0\nsyncHSM all").with_code(4).stderr;
 
-    assert!(log.contains("not changed: Certificate \"web\": another certificate"), "{log}");
+    assert!(log.contains("not repaired: Certificate \"web\": another certificate"), "{log}");
     family.play("server 0\nsyncHSM all -delete").with_code(0);
     assert_eq!(ids(&family, WEST), [2, 3, 4]);
 }

@@ -115,6 +115,6 @@ fn keys_that_look_equal_differ_if_a_deleted_user_has_one_of_them() {
 
     let log = family.play("syncHSM all keys -from 0").with_code(4).stderr;
 
-    assert!(log.contains("Key 6: its user bob(CU) is another user of that name"), "{log}");
+    assert!(log.contains("not repaired: Key 6: another person with the name bob(CU)"), "{log}");
     family.play("syncHSM all -from 0\nsyncHSM all keys -from 0").with_code(0);
 }

@@ -66,7 +66,7 @@ fn the_copy_to_an_unlisted_member_works_as_written() {
     };
     let startup = with_all("");
     let line = startup.lines().find(|line| {
-        line.starts_with(between(&hint, "after the words ", "."))
+        line.starts_with(between(&hint, "as in `", " 3`"))
             && line.contains(between(&hint, "missing on ", ":"))
     });
     let steps = between(&hint, "server mode: ", "\n")

@@ -19,10 +19,10 @@ fn every_command_that_starts_with_a_user_type_says_when_that_is_missing() {
     let lines = |words: &str| {
         commands.iter().map(|command| format!("{} {words}\n", command.name)).collect::<String>()
     };
-    let missing = play(&(lines("canary77") + "createUser alice canary77"));
+    let missing = play(&(lines("canary77") + "createUser alice canary77\ncreateUser alice canary77 -2fa x"));
     assert_eq!(
-        missing.stderr.matches("The user type comes before").count(),
-        commands.len() + 1,
+        missing.stderr.matches("Begin with the user type").count(),
+        commands.len() + 2,
         "{}",
         missing.stderr
     );

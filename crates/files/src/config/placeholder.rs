@@ -19,7 +19,7 @@ pub(super) fn refuse<'a>(
     let message = format!(
         "Config key hostname has invalid value {PLACEHOLDER}; enter an HSM with {remedy}, \
          or a cluster directory with `configure --cluster DIR`. `hsmd cluster init DIR` creates such a directory. \
-         To try a tool without one, pass --dev 3"
+         To try the console without one, run `cloudhsm_mgmt_util --dev 3`"
     );
     Err(ConfigError::Invalid(path.to_owned(), message))
 }

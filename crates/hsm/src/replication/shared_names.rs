@@ -8,7 +8,8 @@ use super::Record;
 use protocol::key::KeyHandle;
 use protocol::right::Right;
 
-/// Every name that a share has had, with the handles. Only the names are stored.
+/// The handles for each name. The stored format has only the names, including those that no share has any more. So a
+/// decoded index has no handles until `Records::indexed` has added them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "OrdSet<String>", into = "OrdSet<String>")]
 pub(super) struct SharedNames(OrdMap<String, OrdSet<KeyHandle>>);

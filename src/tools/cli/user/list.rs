@@ -67,11 +67,18 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
         }
     }
 
-    for (account, _) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
-        let name = &account.name;
-        session.console.advise(&format!(
-            "{name} has different roles: delete the user with each role, and create her again"
-        ));
+    for (account, copies) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
+        let advice = match copies.by_server.iter().find(|(_, user)| user.user_type == UserType::PreCo) {
+            // Deleting this user could leave the cluster without an admin.
+            Some((number, _)) => {
+                format!("{} is not activated: activate it, too", session.cluster().name(*number))
+            }
+            None => format!(
+                "{} has different roles: delete the user with each role, and create her again",
+                account.name
+            ),
+        };
+        session.console.advise(&advice);
     }
 
     let member_count = session.cluster().members().len();

@@ -25,7 +25,7 @@ pub(in crate::tools::cmu) fn missing_type(command: &Command, arguments: &str) ->
     let word = arguments.split_ascii_whitespace().next()?;
     let name = command.name;
     (UserType::parse(&word.to_ascii_uppercase()) == UserType::Unknown)
-        .then(|| format!("The user type comes before the name, as in {name} CU or {name} CO"))
+        .then(|| format!("Begin with the user type, as in {name} CU or {name} CO, and then give the name"))
 }
 
 /// Returns advice for a command that names a user whom the servers `lacking` do not have.

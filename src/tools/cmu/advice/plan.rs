@@ -75,6 +75,10 @@ impl fmt::Display for SkipReason {
             Self::Conflict(conflict) => conflict.fmt(f),
             Self::NotDeleted(obstacle) => obstacle.fmt(f),
             Self::BesideRival(rival) => rival.fmt(f),
+            Self::UsedByNamesake(name) => write!(
+                f,
+                "another person with the name {name} has access on the destination; copy the users, too"
+            ),
         }
     }
 }

@@ -95,7 +95,7 @@ pub(in crate::tools::cmu) fn warn_after_user_change(
         session.console.warn(&format!(
             "{shown_user} {state} on {}, in the cluster of server {} but not in the configuration; start the console with \
              --all-members, and log in\n\
-             At startup, the console then shows the number of that server, after the words E2E enabled on server.\n\
+             The console then shows the number of that server when it starts, as in `E2E enabled on server 3`.\n\
              Copy in server mode: server {}, then {command} <server-number>",
             format_address(&dial.hostname, dial.port),
             route.destination,

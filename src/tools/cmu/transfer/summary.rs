@@ -65,7 +65,8 @@ pub(in crate::tools::cmu) fn findings(
         };
         let verb = match reason {
             SkipReason::NotDeleted(_) => "deleted",
-            SkipReason::Kept(_) | SkipReason::BesideRival(_) => "changed",
+            SkipReason::Kept(_) => "changed",
+            SkipReason::BesideRival(_) | SkipReason::UsedByNamesake(_) => "repaired",
             SkipReason::OnlyOnDestination
             | SkipReason::DeletedOnSource
             | SkipReason::HeldBack(_)

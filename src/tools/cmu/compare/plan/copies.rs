@@ -159,7 +159,7 @@ impl<'a> Planner<'a> {
         for key in
             source.keys.iter().filter(|key| source.owner(key).is_some_and(|it| selection.has_keys_of(it)))
         {
-            self.name_namesake_with_key(key, present.get(&key.handle).copied());
+            self.note_use_by_namesake(key, present.get(&key.handle).copied());
             match self.key_action(key, present.get(&key.handle).copied(), &available_users) {
                 Ok(None) => {}
                 Ok(Some(PlannedKey { on_conflict: OnConflict::Compare, .. })) if key_count >= MAX_KEYS => {
@@ -175,9 +175,9 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Names a key that a user has on both servers, but who is another person on the destination. The two keys may look
-    /// equal, yet the wrong person can use one of them.
-    fn name_namesake_with_key(&mut self, key: &KeyFingerprint, present: Option<&KeyFingerprint>) {
+    /// A key's owner or sharee may have the same name on both servers, but be another person on the destination. The two
+    /// keys may then look equal, so this notes the difference.
+    fn note_use_by_namesake(&mut self, key: &KeyFingerprint, present: Option<&KeyFingerprint>) {
         let Self { source, destination, .. } = *self;
         let Some(present) = present.filter(|present| present.value == key.value) else { return };
         let has_key = |inventory: &Inventory, key: &KeyFingerprint, name: &Name| {
@@ -188,7 +188,7 @@ impl<'a> Planner<'a> {
         if let Some(name) =
             namesakes.find(|name| has_key(source, key, name) && has_key(destination, present, name))
         {
-            self.skip_key(key.handle, SkipReason::Conflict(Conflict::UserIsNamesake(name.clone())));
+            self.skip_key(key.handle, SkipReason::UsedByNamesake(name.clone()));
         }
     }
 

@@ -30,6 +30,8 @@ pub(in crate::tools::cmu) enum SkipReason {
     NotDeleted(Obstacle),
     /// The destination has the source's certificate, but applications may find another one in its place.
     BesideRival(Rival),
+    /// The destination has the key, but this user of it is another person there.
+    UsedByNamesake(Name),
 }
 
 /// A deletion or withdrawal that keeps a plan from copying an object, or one right of a key.
@@ -153,7 +155,8 @@ impl SkipReason {
             | Self::Kept(_)
             | Self::Conflict(_)
             | Self::NotDeleted(_)
-            | Self::BesideRival(_) => true,
+            | Self::BesideRival(_)
+            | Self::UsedByNamesake(_) => true,
         }
     }
 }
