@@ -59,7 +59,7 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
 
 #[test]
 fn what_a_plan_leaves_is_wrapped_at_words() {
-    let mut session = crate::interactive::person(&testutils::terminal::console(), &[]);
+    let mut session = person(&testutils::terminal::console(), &[]);
     for line in ["#! setup createUser CU leaver password1", "loginHSM CO admin password1", "server 0"] {
         session.type_by_hand(line);
     }
