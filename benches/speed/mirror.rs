@@ -13,7 +13,7 @@ use super::subject;
 pub(crate) fn compare() -> Vec<Row> {
     let hsms = Hsms::start(1, 87);
     Runtime::new().unwrap().block_on(add_keys(&hsms, MAX_KEYS, &Template::default()));
-    vec![audit(&hsms), mirror(&hsms)]
+    [audit(&hsms)].into_iter().chain(mirror(&hsms)).collect()
 }
 
 fn audit(hsms: &Hsms) -> Row {
@@ -26,7 +26,7 @@ fn audit(hsms: &Hsms) -> Row {
         .run(|| time(&["--brief"]), || time(&[]))
 }
 
-fn mirror(hsms: &Hsms) -> Row {
+fn mirror(hsms: &Hsms) -> [Row; 2] {
     let [cluster, clone] = ["cluster", "clone"].map(|name| hsms.path().join(name));
     run(subject::program("hsmd").args(["cluster", "clone", "--net", "127.86.0.0"]).args([&cluster, &clone]));
     let _daemon = Background::start(subject::program("hsmd").arg("run").arg(&clone));
@@ -37,7 +37,15 @@ fn mirror(hsms: &Hsms) -> Row {
         let console = || subject::program("cloudhsm_mgmt_util");
         time_each(1, || drop(session(console().args([&cluster, &clone]).arg("--yes"), lines)))
     };
-    let what = "`syncHSM all -delete` with nothing to do among 16,666 keys, start to exit";
-    Comparison { what, peer: "`compareHSM`", budget: None, rounds: 15 }
-        .run(|| time(&[&login, "server 0", "syncHSM all -delete"]), || time(&[&login, "compareHSM"]))
+    let compare = |what, lines: &[&str]| {
+        Comparison { what, peer: "`compareHSM`", budget: None, rounds: 15 }
+            .run(|| time(lines), || time(&[&login, "compareHSM"]))
+    };
+    [
+        compare(
+            "`syncHSM all -delete` with nothing to do among 16,666 keys, start to exit",
+            &[&login, "server 0", "syncHSM all -delete"],
+        ),
+        compare("the same with `-from 0`", &[&login, "syncHSM all -from 0 -delete"]),
+    ]
 }

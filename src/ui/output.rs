@@ -108,10 +108,11 @@ pub(crate) struct Screen {
 }
 
 impl Audience {
-    /// Wraps sentences at words for a screen, which would break them anywhere. Other readers get the lines as they are.
+    /// Wraps sentences at words for a screen, which would break them anywhere. No line is indented, because only
+    /// commands are. Other readers get the lines as they are.
     pub(crate) fn folded(self, text: String) -> String {
         match self.screen {
-            Some(screen) => super::fold::fold(&text, screen.columns, 2),
+            Some(screen) => super::fold::fold(&text, screen.columns, 0),
             None => text,
         }
     }

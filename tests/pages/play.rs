@@ -216,7 +216,8 @@ impl Sandbox {
 /// Makes a command name its default net, so that the sandbox can replace that net.
 fn with_net(line: &str) -> String {
     let has_addresses = line.contains("--net ") || line.contains("--host ");
-    for (command, net) in [("hsmd cluster init ", "127.0.1.0"), ("hsmd cluster clone ", "127.0.2.0")] {
+    let net_of_init = if line.contains("--from-backup ") { "127.0.2.0" } else { "127.0.1.0" };
+    for (command, net) in [("hsmd cluster init ", net_of_init), ("hsmd cluster clone ", "127.0.2.0")] {
         if !has_addresses && let Some(options) = line.strip_prefix(command) {
             return format!("{command}--net {net} {options}\n");
         }

@@ -35,7 +35,7 @@ fn the_members_that_the_procedure_misses_are_named_and_can_be_reached() {
         operator.run("syncUser bob 1").contains(&format!("bob(CU) may have other credentials on {west_1}"))
     );
     operator.run("syncKey 7 1");
-    assert!(operator.run("syncHSM all").contains(&format!("Not synchronized: {west_1}, ")));
+    assert!(operator.run("syncHSM all").contains(&format!("syncHSM was not done on {west_1}, ")));
     operator.run("exit");
     let compared = operator.run("compareHSM");
     assert!(compared.contains("are the same on servers 0,1"), "{compared}");

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::process::Output;
 
-use testutils::cluster::Cluster;
+use testutils::cluster::{CO_PASSWORD, Cluster};
 use testutils::environment::clean_command;
 use testutils::process::PROMPT;
 
@@ -59,16 +59,16 @@ fn many_differences_fit_a_persons_screen_and_a_script_gets_them_all() {
 
 #[test]
 fn what_a_plan_leaves_is_wrapped_at_words() {
-    let mut session = person(&testutils::terminal::console(), &[]);
-    for line in ["#! setup createUser CU leaver password1", "loginHSM CO admin password1", "server 0"] {
-        session.type_by_hand(line);
-    }
-    for line in ["deleteUser CU leaver", "exit", "compareHSM 0"] {
-        session.type_by_hand(line);
-    }
+    let cluster = Cluster::activated(2).started();
+    let login = format!("loginHSM CO admin {CO_PASSWORD}");
+    let script = format!("{login}\ncreateUser CU leaver password1\nserver 0\ndeleteUser CU leaver\n");
+    assert!(play(&cluster, &script).status.success());
+    let mut session = person(&cluster.console(), &[]);
+    session.send(&format!("{login}\r"));
+    session.wait_for("success on server 1(");
+    session.wait_for_row(PROMPT);
 
-    let text = session.wait_for("To repeat the deletion");
+    session.send("compareHSM 0\r");
 
-    let left = text.lines().find(|line| line.starts_with("Left on server 1")).unwrap();
-    assert!(left.trim_end().ends_with("repeats"), "{text}");
+    session.wait_for("syncHSM -delete repeats\r\nthat deletion\r\n");
 }

@@ -107,9 +107,15 @@ fn the_signals_of_the_keyboard_are_left_to_the_pager_whoever_has_sent_them() {
 
 #[test]
 fn a_typing_error_in_the_key_tool_opens_no_pager_and_gets_a_suggestion() {
-    let mut session = person(&console(), &[("PAGER", WAITING_PAGER)]);
-    session.send("#! tool key_mgmt_util\r");
-    session.wait_for("Command:  ");
+    let program = [env!("CARGO_BIN_EXE_key_mgmt_util"), "--dev", "1"].map(str::to_owned);
+    let mut session = Session::start_with(&program, &[("TERM", "xterm"), ("PAGER", WAITING_PAGER)]);
+    session.wait_for("Command:");
+    session.send("genSymKy\r");
+    session.wait_for("Did you mean genSymKey?");
+    session.wait_for("Command:");
+
+    // A key that edits the line shows that a person is typing.
+    session.send("x\x7f");
     session.send("fnidKey\r");
     session.wait_for("Did you mean findKey?");
     assert!(!session.everything().contains("paged"), "{}", session.screen());

@@ -86,7 +86,7 @@ fn a_faulty_line_is_explained_as_in_a_pipe() {
         ("aws-cloudhsm>listUsers", "without the prompt"),
         ("changePassword CU bob", "changePswd <user-type>"),
         ("deleteUser CU", "Syntax: deleteUser <user-type> <user-name>"),
-        ("loginHSM admin canary12", "comes before the name"),
+        ("loginHSM admin canary12", "Begin with the user type"),
         ("listKeys a # all", "a line of its own"),
         ("Canary!pw9", "Unknown command **********"),
     ] {

@@ -61,7 +61,7 @@ fn records_are_selected_by_user_key_and_time() {
         ("--key 7", 1),
         ("--since 2020-01-01 --until 2200-01-01T00:00:00+01:00", 3),
         ("--until 2020-01-01", 0),
-        ("--since 2200-01-01", 0),
+        ("--since 2200-01-01 --until 2201-01-01", 0),
     ] {
         assert_eq!(shares(&cluster, options).len(), count, "{options}");
     }

@@ -127,8 +127,8 @@ fn the_repair_of_a_server_that_is_down_is_for_when_it_is_back() {
         );
         let output = run(&mut console(&["--dev", "2"]), &script);
         assert!(output.stdout.contains("To repair server 1"), "{}", output.stdout);
-        assert!(!output.stdout.contains("when it is back"), "{}", output.stdout);
-        assert_eq!(output.stderr.lines().find(|line| line.contains("when it is back")), hint);
+        assert!(!output.stdout.contains("until it is back"), "{}", output.stdout);
+        assert_eq!(output.stderr.lines().find(|line| line.contains("until it is back")), hint);
     }
 }
 

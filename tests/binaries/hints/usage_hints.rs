@@ -125,9 +125,13 @@ fn a_password_with_a_space_is_given_in_the_advised_ways() {
 
 #[test]
 fn flags_at_the_console_are_not_taken_for_a_password_with_a_space() {
-    for arguments in ["-u CU -s alice -p crypto123", "CU -s alice crypto123", "CU alice -p crypto123"] {
+    for (arguments, cause) in [
+        ("-u CU -s alice -p crypto123", "not a user type"),
+        ("CU -s alice crypto123", "too many arguments"),
+        ("CU alice -p crypto123", "too many arguments"),
+    ] {
         let log = play(&format!("loginHSM {arguments}")).with_code(1).stderr;
-        assert!(log.contains("too many arguments") && !log.contains(SPACE_HINT), "{log}");
+        assert!(log.contains(cause) && !log.contains(SPACE_HINT), "{log}");
     }
     assert!(play("loginHSM CU alice two -words").stderr.contains(SPACE_HINT));
 }
