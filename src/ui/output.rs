@@ -108,6 +108,11 @@ pub(crate) struct Screen {
 }
 
 impl Audience {
+    /// Returns whether the output goes to a terminal, which shows no [`Message::Failure`].
+    pub(crate) fn is_terminal(self) -> bool {
+        matches!(self.reader, Reader::Person | Reader::Expect)
+    }
+
     /// Wraps sentences at words for a screen, which would break them anywhere. No line is indented, because only
     /// commands are. Other readers get the lines as they are.
     pub(crate) fn folded(self, text: String) -> String {

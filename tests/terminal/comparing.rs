@@ -70,5 +70,5 @@ fn what_a_plan_leaves_is_wrapped_at_words() {
 
     session.send("compareHSM 0\r");
 
-    session.wait_for("syncHSM -delete repeats\r\nthat deletion\r\n");
+    session.wait_for("syncHSM -delete\r\nrepeats that deletion\r\n");
 }

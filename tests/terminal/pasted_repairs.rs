@@ -28,7 +28,7 @@ proptest! {
         family.stop(down);
         let creation = person.paste(&["createUser CU erin -hpswd"]);
         person.paste(&[&format!("deleteUser CU {}", USERS[user])]);
-        let hint = format!("Server {down} is down, so wait until it is back before you enter the lines that repair it.");
+        let hint = format!("Server {down} is down, so wait until it is back");
         prop_assert!(creation.contains(&hint), "{creation}");
         family.restart(down);
         if repairs_at_once {

@@ -7,7 +7,7 @@ use crate::tools::grammar::LookupError;
 use crate::tools::grammar::split;
 use crate::tools::outcome::CommandResult;
 use crate::tools::{self, Restrictions, Tool, state};
-use crate::ui::{Console, Input, Reader};
+use crate::ui::{Console, Input};
 
 impl tools::Session for Session<'_> {
     fn console(&mut self) -> &mut dyn Console {
@@ -37,7 +37,7 @@ impl tools::Session for Session<'_> {
                 self.console.hint(&text);
             } else if let LookupError::Nothing { nearest: Some(nearest), .. } = unknown
                 // Other readers have the suggestion in the line's failure, which a terminal does not show.
-                && matches!(self.console.audience().reader, Reader::Person | Reader::Expect)
+                && self.console.audience().is_terminal()
             {
                 self.console.hint(&format!("Did you mean {nearest}?"));
             }

@@ -246,7 +246,7 @@ impl<'a, 'b> SyncRun<'a, 'b> {
         }
         // A script gets this advice in the summary of the failure.
         if let Some(hint) =
-            ending_logins(self.session, results).filter(|_| self.session.console.audience().is_person())
+            ending_logins(self.session, results).filter(|_| self.session.console.audience().is_terminal())
         {
             self.session.console.hint(&hint);
         }
@@ -356,7 +356,7 @@ impl<'a, 'b> SyncRun<'a, 'b> {
         self.warn_of_servers_left_behind(results);
         if self.session.tally.missed_members().is_empty() {
             warn_of_unlisted(self.session, "Not synchronized");
-        } else if self.session.console.audience().is_person() {
+        } else if self.session.console.audience().is_terminal() {
             // A script gets these lines in the summary of the failure.
             let lines = self.session.tally.missed_members().join("\n");
             self.session.console.warn(&lines);
