@@ -113,8 +113,8 @@ impl Audience {
         matches!(self.reader, Reader::Person | Reader::Expect)
     }
 
-    /// Wraps sentences at words for a screen, which would break them anywhere. No line is indented, because only
-    /// commands are. Other readers get the lines as they are.
+    /// Wraps sentences at words for a screen, which would break them anywhere. No line is indented, because an
+    /// indent marks a command to type. Other readers get the lines as they are.
     pub(crate) fn folded(self, text: String) -> String {
         match self.screen {
             Some(screen) => super::fold::fold(&text, screen.columns, 0),

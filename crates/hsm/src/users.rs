@@ -38,7 +38,7 @@ impl Users {
         }
     }
 
-    /// The caller must not change the name.
+    /// The caller must not change the name, because the index of names would not follow.
     pub(crate) fn get_mut(&mut self, id: UserId) -> Option<&mut User> {
         self.by_id.get_mut(&id)
     }

@@ -69,7 +69,7 @@ impl Explanation {
         usage: &UsageError,
     ) -> Self {
         // If the user type is left out, as in `loginHSM alice secret`, the parser takes `alice` for the type, and says
-        // that the last argument is missing. So a wrong type is the cause, whatever the parser has found.
+        // that the last argument is missing. So if the first word is not a user type, that replaces the parser's error.
         let (cause, hint) = match missing_type(command, arguments) {
             Some(hint) => (&UsageError::Wrong("the first argument is not a user type"), Some(hint)),
             None => (usage, command.usage_hint(arguments, usage, secret_word(console))),

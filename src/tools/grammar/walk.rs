@@ -91,7 +91,7 @@ impl Walk {
         if self.rest.iter().any(|argument| argument.need == Need::Required) {
             return Vec::new();
         }
-        // In `loginHSM CO admin two words -2fa x`, all four last words may be a password with blanks, and are hidden. So in a
+        // In `loginHSM CO admin two words -2fa x`, all that follows the name may be one password, and is hidden. So in a
         // command with a secret, a flag that takes a value counts only in its declared place.
         let has_secret = self.arguments.iter().any(|argument| argument.kind.is_secret());
         let may_come_anywhere =

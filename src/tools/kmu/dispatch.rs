@@ -36,7 +36,7 @@ impl tools::Session for Session<'_> {
                 let text = if tool == Some(Tool::Cmu) { self.with_dev_dir(text, Tool::Cmu) } else { text };
                 self.console.hint(&text);
             } else if let LookupError::Nothing { nearest: Some(nearest), .. } = unknown
-                // Other readers have the suggestion in the line's failure, which a terminal does not show.
+                // A script's error line has the suggestion. A terminal does not show that line, so it gets a hint.
                 && self.console.audience().is_terminal()
             {
                 self.console.hint(&format!("Did you mean {nearest}?"));

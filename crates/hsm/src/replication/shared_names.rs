@@ -8,8 +8,8 @@ use super::Record;
 use protocol::key::KeyHandle;
 use protocol::right::Right;
 
-/// The handles for each name. The stored format has only the names, including those that no share has any more. So a
-/// decoded index has no handles until `Records::indexed` has added them.
+/// For each user name, the handles of the keys that are shared with that user. The stored format has only the names,
+/// including those that no share has any more. So a decoded index has no handles until `Records::indexed` has added them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "OrdSet<String>", into = "OrdSet<String>")]
 pub(super) struct SharedNames(OrdMap<String, OrdSet<KeyHandle>>);

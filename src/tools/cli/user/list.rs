@@ -69,7 +69,8 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
 
     for (account, copies) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
         let advice = match copies.by_server.iter().find(|(_, user)| user.user_type == UserType::PreCo) {
-            // Deleting this user could leave the cluster without an admin.
+            // A PRECO is the admin of an HSM that is not activated yet. The other advice, to delete the user, could
+            // leave the cluster without an admin.
             Some((number, _)) => {
                 format!("{} is not activated: activate it, too", session.cluster().name(*number))
             }

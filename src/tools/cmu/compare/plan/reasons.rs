@@ -30,7 +30,7 @@ pub(in crate::tools::cmu) enum SkipReason {
     NotDeleted(Obstacle),
     /// The destination has the source's certificate, but applications may find another one in its place.
     BesideRival(Rival),
-    /// The destination has the key, but this user of it is another person there.
+    /// The destination has the key, but its owner or sharee with this name is another person there.
     UsedByNamesake(Name),
 }
 
