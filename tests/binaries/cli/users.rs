@@ -182,14 +182,21 @@ fn a_name_with_different_roles_on_different_hsms_has_one_row() {
 
 #[test]
 fn the_first_admin_is_not_to_be_deleted_after_a_partial_activation() {
-    let cluster = Cluster::new(2);
+    let cluster = Cluster::new(3);
     let _daemon = cluster.run();
     cluster
         .play("loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n")
         .with_code(0);
+    let log_of = |arguments: &[&str]| {
+        let config = cluster.path("cloudhsm-pkcs11.cfg");
+        run(cli(arguments).env("CLOUDHSM_CONFIG_FILENAME", config), "").with_code(0).stderr
+    };
 
-    let mut list = cli(&["user", "list"]);
-    let log = run(list.env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "").stderr;
+    let log = log_of(&["user", "list"]);
 
-    assert!(log.contains("is not activated") && !log.contains("delete"), "{log}");
+    assert!(log.contains("not activated; run `cluster activate`") && !log.contains("delete"), "{log}");
+    let is_named = |server| log.contains(&format!("server {server}"));
+    assert_eq!([0, 1, 2].map(is_named), [false, true, true], "{log}");
+    log_of(&["cluster", "activate", "--password", "officer123"]);
+    assert_eq!(log_of(&["user", "list"]), "");
 }

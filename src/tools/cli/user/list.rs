@@ -68,16 +68,18 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
     }
 
     for (account, copies) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
-        let advice = match copies.by_server.iter().find(|(_, user)| user.user_type == UserType::PreCo) {
-            // A PRECO is the admin of an HSM that is not activated yet. The other advice, to delete the user, could
-            // leave the cluster without an admin.
-            Some((number, _)) => {
-                format!("{} is not activated: activate it, too", session.cluster().name(*number))
-            }
-            None => format!(
-                "{} has different roles: delete the user with each role, and create her again",
-                account.name
-            ),
+        // A PRECO is the admin of an HSM that is not activated yet. The advice to delete that user could leave the
+        // cluster without an admin.
+        let precos = copies.by_server.iter().filter(|(_, user)| user.user_type == UserType::PreCo);
+        let unactivated = Vec::from_iter(precos.map(|(number, _)| session.cluster().name(*number)));
+        let name = &account.name;
+        let advice = if unactivated.is_empty() {
+            format!("{name} has different roles: delete the user with each role, and create her again")
+        } else {
+            format!(
+                "{}: not activated; run `cluster activate` with the password that {name} has on the other HSMs",
+                unactivated.join(", ")
+            )
         };
         session.console.advise(&advice);
     }
