@@ -118,3 +118,20 @@ fn keys_that_look_equal_differ_if_a_deleted_user_has_one_of_them() {
     assert!(log.contains("not repaired: Key 6: another person with the name bob(CU)"), "{log}");
     family.play("syncHSM all -from 0\nsyncHSM all keys -from 0").with_code(0);
 }
+
+#[test]
+fn a_copy_that_refuses_a_successor_does_not_advise_copying_her() {
+    let family = Family::start();
+    family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
+    family.play("server 0\nsyncHSM all").with_code(0);
+    // The clone keeps key 7, which the successor must not inherit.
+    key_tool(&family.clusters[0].config(), "bob", "deleteKey -k 7").with_code(0);
+    family.administer(0, "deleteUser CU bob\ncreateUser CU bob crypto456").with_code(0);
+    family.play_on(0, ALICE, "shareKey 6 bob 1").with_code(0);
+
+    let output = family.play("server 0\nsyncHSM all").with_code(4).stdout;
+
+    assert!(output.contains("User bob(CU): a deleted namesake has keys on the destination"), "{output}");
+    assert!(output.contains("a copy of the users repairs that, or says why it cannot"), "{output}");
+    assert_eq!(output.matches("Key 6: ").count(), 1, "{output}");
+}
