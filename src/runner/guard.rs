@@ -11,7 +11,7 @@ use crate::ui::{InputStatus, Place};
 /// Why `check` and `record` refuse a change on a lasting cluster, and the ways on.
 pub(crate) const ONLY_READS: &str = "check and record only read a lasting cluster. To run the file on a copy, pass --rehearse. \
     If the cluster has nothing to lose, pass --disposable. If the change is meant, put its commands in a script, and run \
-    `cloudhsm_mgmt_util CONFIG -f FILE`. In such a script, a line like `#! tool key_mgmt_util` selects another tool";
+    `cloudhsm_mgmt_util CONFIG -f SCRIPT`. In such a script, a line like `#! tool key_mgmt_util` selects another tool";
 
 const OPEN_COMMAND: &str =
     "not run, because the command above has not succeeded yet; --on-error continue overrides that";

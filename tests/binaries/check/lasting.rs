@@ -63,7 +63,7 @@ fn a_file_with_a_change_runs_nothing_whatever_its_form_and_options() {
                 &refused,
                 &format!("{place}: nothing was run, because this command makes a change"),
             );
-            for way in ["--rehearse", "--disposable", "-f FILE"] {
+            for way in ["--rehearse", "--disposable", "-f SCRIPT"] {
                 assert_logged(&refused, way);
             }
         }
