@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
-use testutils::process::{Process, cli, run, wait_until};
+use testutils::process::{Exited, Process, cli, run, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
 use crate::console::lasting::{FILE, Lasting, OFFICER};
@@ -180,23 +180,41 @@ fn a_name_with_different_roles_on_different_hsms_has_one_row() {
     assert!(listed.stderr.contains("either has different roles") && !listed.stderr.contains("lacks"));
 }
 
+const ACTIVATE_FIRST_HSM: &str =
+    "loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n";
+
+fn run_on(cluster: &Cluster, arguments: &[&str]) -> Exited {
+    run(cli(arguments).env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "")
+}
+
 #[test]
 fn the_first_admin_is_not_to_be_deleted_after_a_partial_activation() {
     let cluster = Cluster::new(3);
     let _daemon = cluster.run();
-    cluster
-        .play("loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n")
-        .with_code(0);
-    let log_of = |arguments: &[&str]| {
-        let config = cluster.path("cloudhsm-pkcs11.cfg");
-        run(cli(arguments).env("CLOUDHSM_CONFIG_FILENAME", config), "").with_code(0).stderr
-    };
+    cluster.play(ACTIVATE_FIRST_HSM).with_code(0);
 
-    let log = log_of(&["user", "list"]);
+    let log = run_on(&cluster, &["user", "list"]).stderr;
 
-    assert!(log.contains("not activated; run `cluster activate`") && !log.contains("delete"), "{log}");
+    assert!(log.contains("run `cluster activate` with the secret") && !log.contains("delete"), "{log}");
     let is_named = |server| log.contains(&format!("server {server}"));
     assert_eq!([0, 1, 2].map(is_named), [false, true, true], "{log}");
-    log_of(&["cluster", "activate", "--password", "officer123"]);
-    assert_eq!(log_of(&["user", "list"]), "");
+    run_on(&cluster, &["cluster", "activate", "--password", "officer123"]).with_code(0);
+    assert_eq!(run_on(&cluster, &["user", "list"]).stderr, "");
+}
+
+#[test]
+fn a_partial_activation_is_completed_after_too_many_wrong_passwords() {
+    let cluster = Cluster::new(2);
+    let _daemon = cluster.run();
+    cluster.play(ACTIVATE_FIRST_HSM).with_code(0);
+    let activate = |password| run_on(&cluster, &["cluster", "activate", "--password", password]);
+    for _ in 0..6 {
+        activate("mistaken1").with_code(1);
+    }
+
+    let refused = activate("officer123").with_code(1).stdout;
+
+    assert!(refused.contains("log in as the user") && !refused.contains("Delete"), "{refused}");
+    cluster.play("server 0\nloginHSM CO admin officer123\n").with_code(0);
+    activate("officer123").with_code(0);
 }

@@ -77,7 +77,7 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
             format!("{name} has different roles: delete the user with each role, and create her again")
         } else {
             format!(
-                "{}: not activated; run `cluster activate` with the password that {name} has on the other HSMs",
+                "{}: not activated; run `cluster activate` with the secret that {name} has on the other HSMs",
                 unactivated.join(", ")
             )
         };

@@ -39,13 +39,16 @@ pub(in crate::tools::cli) fn check_password(
 ) -> Result<(), CliError> {
     let already_exists =
         format!("Nothing was changed: {} already has the user {}", session.cluster().name(number), user.name);
-    let copy_advice = "copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util";
     if user.second_factor {
-        return Err(CliError(format!("{already_exists}, with MFA. Delete the user, or {copy_advice}")));
+        return Err(CliError(format!(
+            "{already_exists}, with MFA. Delete the user, or copy the user to the other HSMs with syncUser in \
+             cloudhsm_mgmt_util"
+        )));
     }
     if user.login_failures.saturating_add(1) >= LOCKOUT {
         return Err(CliError(format!(
-            "{already_exists}, with too many failed logins to compare the password. Delete the user, or {copy_advice}"
+            "{already_exists}, with too many failed logins to compare the password. In cloudhsm_mgmt_util, in \
+             server mode on that HSM, log in as the user, or let a CO run changePswd for her. Then repeat the command"
         )));
     }
     let login = Login {
