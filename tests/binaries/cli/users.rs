@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
-use testutils::process::{Exited, Process, cli, run, wait_until};
+use testutils::process::{Exited, Process, cli, hsmd, run, utf8, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
 use crate::console::lasting::{FILE, Lasting, OFFICER};
@@ -214,7 +214,30 @@ fn a_partial_activation_is_completed_after_too_many_wrong_passwords() {
 
     let refused = activate("officer123").with_code(1).stdout;
 
-    assert!(refused.contains("log in as the user") && !refused.contains("Delete"), "{refused}");
-    cluster.play("server 0\nloginHSM CO admin officer123\n").with_code(0);
+    assert!(refused.contains("hsmd unlock <cluster's directory> CO admin"), "{refused}");
+    // The other HSM has no CO yet, and says so.
+    let unlocked = run(&mut hsmd(&["unlock", utf8(&cluster.path("")), "CO", "admin"]), "").stdout;
+    assert_eq!(unlocked, "Unlocked CO admin on hsm0\n");
     activate("officer123").with_code(0);
+}
+
+#[test]
+fn a_partial_creation_is_completed_after_too_many_wrong_passwords() {
+    let lasting = Lasting::new();
+    let on_server_0 = |line| lasting.play(FILE, &format!("{OFFICER}server 0\n{line}\n")).with_code(0);
+    on_server_0("createUser CU carl crypto123");
+    let create = |password| {
+        let options = format!("--username carl --role crypto-user --password {password}");
+        let login = "CLOUDHSM_ROLE=admin CLOUDHSM_PIN=admin:$PW";
+        lasting.run(&format!("{login} cloudhsm-cli --config cluster user create {options}"))
+    };
+    for _ in 0..4 {
+        create("mistaken1").with_code(1);
+    }
+
+    let refused = create("mistaken1").with_code(1).stdout;
+
+    assert!(refused.contains("changePswd in server mode"), "{refused}");
+    on_server_0("changePswd CU carl crypto456");
+    create("crypto456").with_code(0);
 }

@@ -3,6 +3,7 @@
 //! A login succeeds only if all HSMs accept it. So if the repeated command gave the remaining HSMs another password,
 //! the user could log in with neither password.
 
+use crate::tools::advice::unlock_keeping_password;
 use crate::tools::cli::response::CliError;
 use crate::tools::cli::session::Session;
 use client::Error;
@@ -47,8 +48,10 @@ pub(in crate::tools::cli) fn check_password(
     }
     if user.login_failures.saturating_add(1) >= LOCKOUT {
         return Err(CliError(format!(
-            "{already_exists}, with too many failed logins to compare the password. In cloudhsm_mgmt_util, in \
-             server mode on that HSM, log in as the user, or let a CO run changePswd for her. Then repeat the command"
+            "{already_exists}, with too many failed logins to compare the password. Unlock the user, and repeat the \
+             command. A CO can give her one new password, with changePswd in server mode of \
+             cloudhsm_mgmt_util, on each HSM that has her. {}",
+            unlock_keeping_password(user.user_type, &user.name, "password")
         )));
     }
     let login = Login {
