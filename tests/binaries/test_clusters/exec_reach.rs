@@ -88,7 +88,7 @@ fn every_test_cluster_is_within_reach() {
     let (net, port) = unused_net();
     let (clone_net, _) = unused_net();
     let script = format!(
-        r#"lists() {{ $CLEAR cloudhsm_mgmt_util "$@" -c listUsers | grep -q app_user; }}
+        r#"lists() {{ env $CLEAR PATH="$PATH" cloudhsm_mgmt_util "$@" -c listUsers | grep -q app_user; }}
         cp "$CLOUDHSM_CONSOLE_CONFIG" copy.cfg; lists copy.cfg
         lists --dev 1
         lists --dev 1 --dev-dir ../kept
@@ -103,7 +103,7 @@ fn every_test_cluster_is_within_reach() {
     );
     let twice = format!(
         "cat > script << 'END'\n{script}\nEND
-        for CLEAR in '' \"env -i PATH=$PATH\"; do
+        for CLEAR in '' -i; do
             export CLEAR; mkdir run; (cd run; hsmd exec --nodes 1 --clone 1 -- sh -ex ../script); rm -r run
         done"
     );
