@@ -147,7 +147,9 @@ impl Scenario {
             if text.contains("are the same on servers 0-2") {
                 return;
             }
-            let copy = text.lines().find(|line| line.starts_with("hint: To make the others match"));
+            // If the source has missed a newer label, the hint is for a copy to the source.
+            let hints = ["hint: To make the others match", "hint: To bring server"];
+            let copy = text.lines().find(|line| hints.iter().any(|hint| line.starts_with(hint)));
             assert!(copy.is_some() || text.contains("choose another source"), "{text}");
             suggested_commands(copy.unwrap_or_default()).iter().for_each(|line| drop(self.complete(line)));
         }

@@ -221,7 +221,9 @@ fn in_any_history_of_outages_no_deleted_user_gets_the_share_of_her_successor() {
                     .stdout
                     .contains("createUser success")
                 {
-                    key_tool(&east, "alice", &format!("genSymKey -t 31 -s 32 -l {next}")).with_code(0);
+                    // The first carol can be created in an outage. Her key then misses a member, which is a failure.
+                    let generated = key_tool(&east, "alice", &format!("genSymKey -t 31 -s 32 -l {next}"));
+                    assert!(generated.stdout.contains("Key Created"), "{}", generated.stdout);
                     let share = format!("loginHSM CU alice crypto123\nshareKey {next} carol 1\n");
                     run(
                         console(&["--yes", "--on-refusal", "ignore", "--allow-unreachable"]).arg(&east),
