@@ -7,7 +7,7 @@ use super::mtls::Mtls;
 use super::password;
 use super::response::{CliError, CliResult, success, success_with};
 use super::session::Session;
-use super::user::check_password;
+use super::user::Repeated;
 use crate::tools::advice::NO_SETUP_HINT;
 use crate::tools::outcome::Effect;
 use crate::tools::{Bearing, Intent};
@@ -75,13 +75,12 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
     let is_activated =
         |(_, users): &&(usize, Vec<UserRow>)| users.iter().all(|user| user.user_type != UserType::PreCo);
     let activated: Vec<_> = users.iter().filter(is_activated).map(|(number, _)| *number).collect();
-    for (number, users) in users.iter().filter(is_activated) {
-        let is_admin =
-            |user: &&UserRow| user.user_type == UserType::Co && user.name.eq_ignore_ascii_case(&name);
-        if let Some(admin) = users.iter().find(is_admin) {
-            check_password(session, *number, admin, &password)?;
-        }
-    }
+    let is_admin = |user: &&UserRow| user.user_type == UserType::Co && user.name.eq_ignore_ascii_case(&name);
+    let admins = users
+        .iter()
+        .filter(is_activated)
+        .filter_map(|(number, users)| Some((*number, users.iter().find(is_admin)?)));
+    Repeated::Activation.check_password(session, admins, &password)?;
 
     session.result.record_user_effect(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let user_type = UserType::PreCo;

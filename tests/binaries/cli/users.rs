@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use testutils::cluster::Cluster;
-use testutils::process::{Exited, Process, cli, hsmd, run, utf8, wait_until};
+use testutils::process::{Exited, Process, cli, console, hsmd, run, utf8, wait_until};
 
 use super::{ADMIN, ALICE, Fixture};
 use crate::console::lasting::{FILE, Lasting, OFFICER};
@@ -183,6 +183,8 @@ fn a_name_with_different_roles_on_different_hsms_has_one_row() {
 const ACTIVATE_FIRST_HSM: &str =
     "loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n";
 
+const ONE_PASSWORD: &str = "set the same password on each HSM that has her, with changePswd in server mode";
+
 fn run_on(cluster: &Cluster, arguments: &[&str]) -> Exited {
     run(cli(arguments).env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "")
 }
@@ -215,6 +217,7 @@ fn a_partial_activation_is_completed_after_too_many_wrong_passwords() {
     let refused = activate("officer123").with_code(1).stdout;
 
     assert!(refused.contains("hsmd unlock <cluster's directory> CO admin"), "{refused}");
+    assert!(!refused.contains("changePswd"), "she is the only CO: {refused}");
     // The other HSM has no CO yet, and says so.
     let unlocked = run(&mut hsmd(&["unlock", utf8(&cluster.path("")), "CO", "admin"]), "").stdout;
     assert_eq!(unlocked, "Unlocked CO admin on hsm0\n");
@@ -237,7 +240,49 @@ fn a_partial_creation_is_completed_after_too_many_wrong_passwords() {
 
     let refused = create("mistaken1").with_code(1).stdout;
 
-    assert!(refused.contains("changePswd in server mode"), "{refused}");
+    assert!(refused.contains("A new password unlocks her") && refused.contains(ONE_PASSWORD), "{refused}");
     on_server_0("changePswd CU carl crypto456");
     create("crypto456").with_code(0);
+}
+
+#[test]
+fn a_partial_activation_with_two_passwords_is_completed() {
+    let cluster = Cluster::new(3);
+    let _daemon = cluster.run();
+    cluster.play(ACTIVATE_FIRST_HSM).with_code(0);
+    cluster
+        .play("server 1\nloginHSM PRECO admin password\nchangePswd PRECO admin officer456\ny\n")
+        .with_code(0);
+    let activate = |password| run_on(&cluster, &["cluster", "activate", "--password", password]);
+
+    let refused = activate("officer456").with_code(1).stdout;
+    assert!(refused.contains("Repeat the command with that password"), "{refused}");
+    let refused = activate("officer123").with_code(1).stdout;
+
+    assert!(
+        refused.contains("another password than on server 0") && refused.contains(ONE_PASSWORD),
+        "{refused}"
+    );
+    cluster.play("server 1\nloginHSM CO admin officer456\nchangePswd CO admin officer123\ny\n").with_code(0);
+    activate("officer123").with_code(0);
+}
+
+#[test]
+fn an_admin_with_mfa_completes_a_partial_activation_in_the_console() {
+    let signed = "-2fa auth\n#! sign --officer admin auth\nauth\n";
+    let activate = |server| {
+        format!(
+            "server {server}\nloginHSM PRECO admin password\nchangePswd PRECO admin officer123 {signed}exit\n"
+        )
+    };
+    let play = |rest: &str| {
+        let home = tempfile::tempdir().unwrap();
+        run(console(&["--dev", "2", "--yes"]).current_dir(&home), &(activate(0) + rest))
+    };
+
+    let log = play("#! setup cluster activate --password officer123\n").with_code(2).stderr;
+
+    assert!(log.contains("with MFA. Activate the other HSMs") && !log.contains("Delete"), "{log}");
+    let followed = play(&format!("{}loginHSM CO admin officer123 {signed}compareHSM\n", activate(1)));
+    assert!(followed.with_code(0).stdout.contains("are the same on servers 0,1"));
 }

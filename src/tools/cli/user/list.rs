@@ -68,8 +68,8 @@ pub(super) fn users(session: &mut Session<'_>) -> Result<Vec<Row>, CliError> {
     }
 
     for (account, copies) in users.iter().filter(|(_, copies)| has_several_roles(&copies.by_server)) {
-        // A PRECO is the admin of an HSM that is not activated yet. The advice to delete that user could leave the
-        // cluster without an admin.
+        // Different roles are usually repaired by deleting the user. But a PRECO is the admin of an HSM that is not
+        // activated yet, and deleting her elsewhere could leave the cluster without an admin.
         let precos = copies.by_server.iter().filter(|(_, user)| user.user_type == UserType::PreCo);
         let unactivated = Vec::from_iter(precos.map(|(number, _)| session.cluster().name(*number)));
         let name = &account.name;

@@ -31,7 +31,7 @@ use protocol::{Operation, Refusal, Secret};
 use repeat::own_account_advice;
 use replicate::Replicate;
 
-pub(super) use repeat::check_password;
+pub(super) use repeat::Repeated;
 
 /// `user`
 #[derive(Subcommand)]
@@ -204,9 +204,8 @@ impl Create {
         if !hsms_with_user.is_empty() || found.len() < session.cluster().members().len() {
             self.user.refuse_reused_name(session, found.keys().copied())?;
         }
-        for (number, user) in found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?))) {
-            check_password(session, number, user, &password)?;
-        }
+        let copies = found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?)));
+        Repeated::Creation.check_password(session, copies, &password)?;
         let user_type = self.user.role.user_type();
         let name = self.user.username.to_lowercase();
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);

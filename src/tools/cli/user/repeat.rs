@@ -19,6 +19,9 @@ const OWN_MFA: &str = "Do not repeat the command, or you may be locked out. When
     can be reached, start cloudhsm_mgmt_util. In server mode on each missed HSM, log in with the earlier \
     credentials, and run changePswd with -2fa and the same key, or that HSM stays without MFA";
 
+const ONE_PASSWORD: &str = "As a CO, set the same password on each HSM that has her, with changePswd in server \
+    mode of cloudhsm_mgmt_util, and repeat the command with that password";
+
 /// Returns the advice to give if this change misses an HSM, or `None` unless the change is to the logged-in user's own
 /// account. The HSMs would then have different credentials for that user. So the user could not log in to repeat the
 /// change, and each attempt would count as a failed login.
@@ -28,32 +31,78 @@ pub(super) fn own_account_advice(session: &Session<'_>, change: &ChangePassword)
     is_own.then_some(if change.second_factor.is_some() { OWN_MFA } else { OWN_PASSWORD })
 }
 
-/// Checks that `user`, who already exists on the HSM with this number, has this password there.
-///
-/// The check is a login, so a wrong password counts as a failed login on that HSM. If one more failure would lock the
-/// user out, or if the user has MFA, this function fails without trying the login.
-pub(in crate::tools::cli) fn check_password(
+/// A command that completes its change when it is repeated.
+#[derive(Clone, Copy)]
+pub(in crate::tools::cli) enum Repeated {
+    /// `user create`, which a CO runs.
+    Creation,
+    /// `cluster activate`. Its user may be the only CO, whom nobody can delete or give a new password.
+    Activation,
+}
+
+impl Repeated {
+    /// Checks that the user has this password on the HSMs that an earlier attempt has reached. `copies` has the number
+    /// of each of those HSMs, and the user's entry there.
+    ///
+    /// The check is a login, so a wrong password counts as a failed login on that HSM. If one more failure would lock
+    /// the user out, or if the user has MFA, this function fails without trying the login.
+    pub(in crate::tools::cli) fn check_password<'a>(
+        self,
+        session: &mut Session<'_>,
+        copies: impl Iterator<Item = (usize, &'a UserRow)>,
+        password: &Secret,
+    ) -> Result<(), CliError> {
+        let mut matching_server = None;
+        for (number, user) in copies {
+            let server = session.cluster().name(number).to_string();
+            let obstacle = if user.second_factor {
+                format!("MFA. {}", self.mfa_advice())
+            } else if user.login_failures.saturating_add(1) >= LOCKOUT {
+                format!("too many failed logins to compare the password. {}", self.unlock_advice(user))
+            } else if has_password(session, number, user, password)? {
+                matching_server = Some(server);
+                continue;
+            } else if let Some(other) = matching_server {
+                format!("another password than on {other}. {ONE_PASSWORD}")
+            } else {
+                "another password. Repeat the command with that password".to_owned()
+            };
+            return Err(CliError(format!(
+                "Nothing was changed: {server} already has the user {}, with {obstacle}",
+                user.name
+            )));
+        }
+        Ok(())
+    }
+
+    fn mfa_advice(self) -> &'static str {
+        match self {
+            Self::Creation => {
+                "Delete the user, or copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util"
+            }
+            Self::Activation => {
+                "Activate the other HSMs in server mode of cloudhsm_mgmt_util: on each, log in as PRECO, and run \
+                 changePswd with her present password, and -2fa with the same key"
+            }
+        }
+    }
+
+    fn unlock_advice(self, user: &UserRow) -> String {
+        let by_owner = unlock_keeping_password(user.user_type, &user.name, "password");
+        match self {
+            Self::Creation => format!("A new password unlocks her. {ONE_PASSWORD}. {by_owner}"),
+            Self::Activation => format!("Unlock her, and repeat the command. {by_owner}"),
+        }
+    }
+}
+
+/// Tries a login on the HSM with this number.
+fn has_password(
     session: &mut Session<'_>,
     number: usize,
     user: &UserRow,
     password: &Secret,
-) -> Result<(), CliError> {
-    let already_exists =
-        format!("Nothing was changed: {} already has the user {}", session.cluster().name(number), user.name);
-    if user.second_factor {
-        return Err(CliError(format!(
-            "{already_exists}, with MFA. Delete the user, or copy the user to the other HSMs with syncUser in \
-             cloudhsm_mgmt_util"
-        )));
-    }
-    if user.login_failures.saturating_add(1) >= LOCKOUT {
-        return Err(CliError(format!(
-            "{already_exists}, with too many failed logins to compare the password. Unlock the user, and repeat the \
-             command. A CO can give her one new password, with changePswd in server mode of \
-             cloudhsm_mgmt_util, on each HSM that has her. {}",
-            unlock_keeping_password(user.user_type, &user.name, "password")
-        )));
-    }
+) -> Result<bool, CliError> {
     let login = Login {
         user_type: user.user_type,
         name: user.name.clone(),
@@ -61,9 +110,8 @@ pub(in crate::tools::cli) fn check_password(
         second_factor: None,
     };
     match session.wait(async |cluster| cluster.try_login(number, login).await) {
-        Err(Error::Refused(Refusal::LoginFailure)) => Err(CliError(format!(
-            "{already_exists}, with another password. Repeat the command with that password"
-        ))),
-        checked => Ok(checked?),
+        Ok(()) => Ok(true),
+        Err(Error::Refused(Refusal::LoginFailure)) => Ok(false),
+        Err(error) => Err(error.into()),
     }
 }
