@@ -132,6 +132,9 @@ fn a_copy_that_refuses_a_successor_does_not_advise_copying_her() {
     let output = family.play("server 0\nsyncHSM all").with_code(4).stdout;
 
     assert!(output.contains("User bob(CU): a deleted namesake has keys on the destination"), "{output}");
-    assert!(output.contains("a copy of the users repairs that, or says why it cannot"), "{output}");
+    assert!(
+        output.contains("syncHSM without the argument keys repairs that, or says why it cannot"),
+        "{output}"
+    );
     assert_eq!(output.matches("Key 6: ").count(), 1, "{output}");
 }
