@@ -80,7 +80,7 @@ fn activate(session: &mut Session<'_>, password: Option<Secret>) -> CliResult {
         .iter()
         .filter(is_activated)
         .filter_map(|(number, users)| Some((*number, users.iter().find(is_admin)?)));
-    Repeated::Activation.check_password(session, admins, &password)?;
+    Repeated::Activation.check_password(session, &Vec::from_iter(admins), &password)?;
 
     session.result.record_user_effect(Effect::PasswordChanged, UserType::PreCo, &name, &password);
     let user_type = UserType::PreCo;

@@ -183,7 +183,7 @@ fn a_name_with_different_roles_on_different_hsms_has_one_row() {
 const ACTIVATE_FIRST_HSM: &str =
     "loginHSM PRECO admin password\nserver 0\nchangePswd PRECO admin officer123\ny\n";
 
-const ONE_PASSWORD: &str = "set the same password on each HSM that has her, with changePswd in server mode";
+const ONE_PASSWORD: &str = "to each HSM that has her, and set the same password with changePswd";
 
 fn run_on(cluster: &Cluster, arguments: &[&str]) -> Exited {
     run(cli(arguments).env("CLOUDHSM_CONFIG_FILENAME", cluster.path("cloudhsm-pkcs11.cfg")), "")
@@ -282,7 +282,19 @@ fn an_admin_with_mfa_completes_a_partial_activation_in_the_console() {
 
     let log = play("#! setup cluster activate --password officer123\n").with_code(2).stderr;
 
-    assert!(log.contains("with MFA. Activate the other HSMs") && !log.contains("Delete"), "{log}");
+    assert!(log.contains("with MFA. Activate the remaining HSMs") && !log.contains("Delete"), "{log}");
     let followed = play(&format!("{}loginHSM CO admin officer123 {signed}compareHSM\n", activate(1)));
     assert!(followed.with_code(0).stdout.contains("are the same on servers 0,1"));
+}
+
+#[test]
+fn mfa_on_a_later_hsm_is_named_before_a_password_that_differs() {
+    let script = "server 0\nloginHSM PRECO admin password\nchangePswd PRECO admin officer456\n\
+        server 1\nloginHSM PRECO admin password\nchangePswd PRECO admin officer123 -2fa auth\n\
+        #! sign --officer admin auth\nauth\n#! setup cluster activate --password officer123\n";
+    let home = tempfile::tempdir().unwrap();
+
+    let log = run(console(&["--dev", "3", "--yes"]).current_dir(&home), script).with_code(2).stderr;
+
+    assert!(log.contains("already has the user admin, with MFA"), "{log}");
 }

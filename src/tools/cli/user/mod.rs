@@ -205,7 +205,7 @@ impl Create {
             self.user.refuse_reused_name(session, found.keys().copied())?;
         }
         let copies = found.iter().filter_map(|(number, user)| Some((*number, user.as_ref()?)));
-        Repeated::Creation.check_password(session, copies, &password)?;
+        Repeated::Creation.check_password(session, &Vec::from_iter(copies), &password)?;
         let user_type = self.user.role.user_type();
         let name = self.user.username.to_lowercase();
         session.result.record_user_effect(Effect::UserCreated, user_type, &name, &password);

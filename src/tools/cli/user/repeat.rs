@@ -19,8 +19,8 @@ const OWN_MFA: &str = "Do not repeat the command, or you may be locked out. When
     can be reached, start cloudhsm_mgmt_util. In server mode on each missed HSM, log in with the earlier \
     credentials, and run changePswd with -2fa and the same key, or that HSM stays without MFA";
 
-const ONE_PASSWORD: &str = "As a CO, set the same password on each HSM that has her, with changePswd in server \
-    mode of cloudhsm_mgmt_util, and repeat the command with that password";
+const ONE_PASSWORD: &str = "In server mode of cloudhsm_mgmt_util, log in as a CO to each HSM that has her, and \
+    set the same password with changePswd. Then repeat the command with that password";
 
 /// Returns the advice to give if this change misses an HSM, or `None` unless the change is to the logged-in user's own
 /// account. The HSMs would then have different credentials for that user. So the user could not log in to repeat the
@@ -36,7 +36,7 @@ pub(super) fn own_account_advice(session: &Session<'_>, change: &ChangePassword)
 pub(in crate::tools::cli) enum Repeated {
     /// `user create`, which a CO runs.
     Creation,
-    /// `cluster activate`. Its user may be the only CO, whom nobody can delete or give a new password.
+    /// `cluster activate`. Its user may be the only CO, who cannot be deleted, and whom no other CO can unlock.
     Activation,
 }
 
@@ -46,31 +46,29 @@ impl Repeated {
     ///
     /// The check is a login, so a wrong password counts as a failed login on that HSM. If one more failure would lock
     /// the user out, or if the user has MFA, this function fails without trying the login.
-    pub(in crate::tools::cli) fn check_password<'a>(
+    pub(in crate::tools::cli) fn check_password(
         self,
         session: &mut Session<'_>,
-        copies: impl Iterator<Item = (usize, &'a UserRow)>,
+        copies: &[(usize, &UserRow)],
         password: &Secret,
     ) -> Result<(), CliError> {
+        // MFA comes first, because the advice for the other obstacles would remove it.
+        if let Some(&(number, user)) = copies.iter().find(|(_, user)| user.second_factor) {
+            return Err(refusal(session, number, user, &format!("MFA. {}", self.mfa_advice())));
+        }
         let mut matching_server = None;
-        for (number, user) in copies {
-            let server = session.cluster().name(number).to_string();
-            let obstacle = if user.second_factor {
-                format!("MFA. {}", self.mfa_advice())
-            } else if user.login_failures.saturating_add(1) >= LOCKOUT {
+        for &(number, user) in copies {
+            let obstacle = if user.login_failures.saturating_add(1) >= LOCKOUT {
                 format!("too many failed logins to compare the password. {}", self.unlock_advice(user))
             } else if has_password(session, number, user, password)? {
-                matching_server = Some(server);
+                matching_server = Some(number);
                 continue;
             } else if let Some(other) = matching_server {
-                format!("another password than on {other}. {ONE_PASSWORD}")
+                format!("another password than on {}. {ONE_PASSWORD}", session.cluster().name(other))
             } else {
                 "another password. Repeat the command with that password".to_owned()
             };
-            return Err(CliError(format!(
-                "Nothing was changed: {server} already has the user {}, with {obstacle}",
-                user.name
-            )));
+            return Err(refusal(session, number, user, &obstacle));
         }
         Ok(())
     }
@@ -81,19 +79,24 @@ impl Repeated {
                 "Delete the user, or copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util"
             }
             Self::Activation => {
-                "Activate the other HSMs in server mode of cloudhsm_mgmt_util: on each, log in as PRECO, and run \
-                 changePswd with her present password, and -2fa with the same key"
+                "Activate the remaining HSMs in server mode of cloudhsm_mgmt_util. On each, log in as PRECO with the \
+                 default password, and run changePswd with -2fa, to set the same password and key as on that server"
             }
         }
     }
 
     fn unlock_advice(self, user: &UserRow) -> String {
-        let by_owner = unlock_keeping_password(user.user_type, &user.name, "password");
+        let by_owner = unlock_keeping_password(user.user_type, &user.name, "present password");
         match self {
             Self::Creation => format!("A new password unlocks her. {ONE_PASSWORD}. {by_owner}"),
             Self::Activation => format!("Unlock her, and repeat the command. {by_owner}"),
         }
     }
+}
+
+fn refusal(session: &Session<'_>, number: usize, user: &UserRow, obstacle: &str) -> CliError {
+    let server = session.cluster().name(number);
+    CliError(format!("Nothing was changed: {server} already has the user {}, with {obstacle}", user.name))
 }
 
 /// Tries a login on the HSM with this number.
