@@ -116,7 +116,7 @@ fn keys_that_look_equal_differ_if_a_deleted_user_has_one_of_them() {
     let log = family.play("syncHSM all keys -from 0").with_code(4).stderr;
 
     assert!(log.contains("not repaired: Key 6: another person with the name bob(CU)"), "{log}");
-    family.play("syncHSM all -from 0\nsyncHSM all keys -from 0").with_code(0);
+    family.play("syncHSM all users -from 0\nsyncHSM all keys -from 0").with_code(0);
 }
 
 #[test]
@@ -132,9 +132,6 @@ fn a_copy_that_refuses_a_successor_does_not_advise_copying_her() {
     let output = family.play("server 0\nsyncHSM all").with_code(4).stdout;
 
     assert!(output.contains("User bob(CU): a deleted namesake has keys on the destination"), "{output}");
-    assert!(
-        output.contains("syncHSM without the argument keys repairs that, or says why it cannot"),
-        "{output}"
-    );
+    assert!(output.contains("syncHSM <server-number> users repairs that, or says why it cannot"), "{output}");
     assert_eq!(output.matches("Key 6: ").count(), 1, "{output}");
 }

@@ -77,8 +77,8 @@ impl fmt::Display for SkipReason {
             Self::BesideRival(rival) => rival.fmt(f),
             Self::UsedByNamesake(name) => write!(
                 f,
-                "another person with the name {name} has access on the destination; a CO's syncHSM without \
-                 the argument keys repairs that, or says why it cannot"
+                "another person with the name {name} has access on the destination; a CO's \
+                 syncHSM <server-number> users repairs that, or says why it cannot"
             ),
         }
     }
