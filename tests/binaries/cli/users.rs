@@ -269,32 +269,24 @@ fn a_partial_activation_with_two_passwords_is_completed() {
 
 #[test]
 fn an_admin_with_mfa_completes_a_partial_activation_in_the_console() {
-    let signed = "-2fa auth\n#! sign --officer admin auth\nauth\n";
-    let activate = |server| {
+    let signed = "officer123 -2fa auth\n#! sign --officer admin auth\nauth";
+    let activate = |server, credentials| {
         format!(
-            "server {server}\nloginHSM PRECO admin password\nchangePswd PRECO admin officer123 {signed}exit\n"
+            "server {server}\nloginHSM PRECO admin password\nchangePswd PRECO admin {credentials}\nexit\n"
         )
     };
+    // Server 0 has another password and no MFA, and server 2 is not activated.
+    let partial = activate(0, "officer456") + &activate(1, signed);
     let play = |rest: &str| {
         let home = tempfile::tempdir().unwrap();
-        run(console(&["--dev", "2", "--yes"]).current_dir(&home), &(activate(0) + rest))
+        run(console(&["--dev", "3", "--yes"]).current_dir(&home), &format!("{partial}{rest}"))
     };
 
     let log = play("#! setup cluster activate --password officer123\n").with_code(2).stderr;
 
-    assert!(log.contains("with MFA. Activate the remaining HSMs") && !log.contains("Delete"), "{log}");
-    let followed = play(&format!("{}loginHSM CO admin officer123 {signed}compareHSM\n", activate(1)));
-    assert!(followed.with_code(0).stdout.contains("are the same on servers 0,1"));
-}
-
-#[test]
-fn mfa_on_a_later_hsm_is_named_before_a_password_that_differs() {
-    let script = "server 0\nloginHSM PRECO admin password\nchangePswd PRECO admin officer456\n\
-        server 1\nloginHSM PRECO admin password\nchangePswd PRECO admin officer123 -2fa auth\n\
-        #! sign --officer admin auth\nauth\n#! setup cluster activate --password officer123\n";
-    let home = tempfile::tempdir().unwrap();
-
-    let log = run(console(&["--dev", "3", "--yes"]).current_dir(&home), script).with_code(2).stderr;
-
-    assert!(log.contains("already has the user admin, with MFA"), "{log}");
+    assert!(log.contains("with MFA. Give her the same password and key on each other HSM"), "{log}");
+    let on_server_0 = format!("server 0\nloginHSM CO admin officer456\nchangePswd CO admin {signed}\nexit\n");
+    let followed =
+        play(&format!("{on_server_0}{}loginHSM CO admin {signed}\ncompareHSM\n", activate(2, signed)));
+    assert!(followed.with_code(0).stdout.contains("are the same on servers 0-2"));
 }

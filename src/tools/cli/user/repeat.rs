@@ -79,8 +79,8 @@ impl Repeated {
                 "Delete the user, or copy the user to the other HSMs with syncUser in cloudhsm_mgmt_util"
             }
             Self::Activation => {
-                "Activate the remaining HSMs in server mode of cloudhsm_mgmt_util. On each, log in as PRECO with the \
-                 default password, and run changePswd with -2fa, to set the same password and key as on that server"
+                "Give her the same password and key on each other HSM, with changePswd and -2fa in server mode of \
+                 cloudhsm_mgmt_util. On an HSM that is not activated, log in as PRECO with the default password"
             }
         }
     }
